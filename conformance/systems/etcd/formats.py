@@ -64,6 +64,8 @@ def _check_responses(path: str, blocks: Iterator[bytes], limits: Limits) -> Chec
 
 
 _ENDPOINT = re.compile(rb'[\s\[{]*"Endpoint"\s*:|\[\{.{0,200}"(Status|HashKV)": ?\{"header"')
+_AFTER_LIST = re.compile(rb'\{"header":\{[^{}]*\},"(members|alarms)":.*^\[\{"Endpoint":', re.DOTALL | re.MULTILINE)
+"""A script may list the members or the alarms before it takes a sample."""
 _TABLE = re.compile(rb"\|\s+ENDPOINT\s+\|")
 
 
@@ -106,7 +108,11 @@ FORMATS = (
         marks=(b'{"ClientId":',),
     ),
     _make_etcdctl_format(
-        lambda line: bool(_ENDPOINT.match(line)), _check_members, '"Endpoint" (etcdctl endpoint -w json)', merge=_merge_members
+        lambda line: bool(_ENDPOINT.match(line)),
+        _check_members,
+        '"Endpoint" (etcdctl endpoint -w json)',
+        recognises_start=lambda start: bool(_AFTER_LIST.match(start)),
+        merge=_merge_members,
     ),
     _make_etcdctl_format(lambda line: bool(_TABLE.match(line)), _reject_table, '"Endpoint" (etcdctl endpoint -w json)'),
     _make_etcdctl_format(_is_response, _check_responses, '"cluster_id" (output of etcdctl -w json)'),

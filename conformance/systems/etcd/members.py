@@ -33,8 +33,11 @@ LACKING = {
     SAME_REVISION: "no two members with the same applied index in the output of etcdctl endpoint status",
     SAME_HASH: "no two members with the same revision and compaction in the output of etcdctl endpoint hashkv",
 }
-_VALUE = re.compile(r"(?:^|(?<=[\]}]))[ \t]*(?=[\[{])", re.MULTILINE)
-"""Where a JSON value starts. Other lines are etcdctl's complaints about unreachable members."""
+_NO_INDEX = "an unknown applied index"
+_VALUE = re.compile(r"(?:^|(?<=[\]}]))[ \t]*(?=\{|\[\s*\{)", re.MULTILINE)
+"""Where a JSON value starts. Other lines are etcdctl's complaints about unreachable members, or come from a shell or a script."""
+_OF_OTHER_OUTPUT = frozenset({"level", "members", "alarms", "health"})
+"""These keys mark etcdctl's own log, `member list`, `alarm list` and `endpoint health`, which have nothing to compare."""
 _UNREACHABLE = re.compile(r"^Failed to get the (?:status|hash) of endpoint (\S+)", re.MULTILINE)
 _SIGNATURE = Signature(("Endpoint", "header"), others=("revision", "hash", "compact_revision", "raftAppliedIndex"))
 
@@ -78,6 +81,7 @@ class _Observation(NamedTuple):
     value: str
     evidence: Evidence
     sample: int = 0
+    """Only observations with the same number are compared."""
 
 
 def compare_members(recordings: Sequence[Recording]) -> CheckedTrace:
@@ -109,6 +113,9 @@ def compare_members(recordings: Sequence[Recording]) -> CheckedTrace:
 
 def _demand_comparison(observation: _Observation, *, names_cluster: bool) -> Demand:
     name = shortened(f"{observation.member} of cluster {observation.cluster}" if names_cluster else observation.member)
+    if observation.point == _NO_INDEX:
+        fix = "take samples with `etcdctl endpoint hashkv` instead, since only etcd 3.4 and later report it"
+        return Demand(DemandKind.PROCESS, name, f"{name} has not reported its applied index", fix)
     problem = f"{name} was never at the same point as another member"
     return Demand(DemandKind.PROCESS, name, problem, "append more samples of all members to the file")
 
@@ -135,19 +142,17 @@ def _describe_divergence(group: list[_Observation]) -> TraceFinding:
 def _read_observations(texts: Mapping[str, str]) -> Iterator[_Observation]:
     names: dict[Hashable, str] = {}
     hashed: Counter[str] = Counter()
-    for path, line, item in chain.from_iterable(starmap(_parse_items, texts.items())):
+    for number, (path, line, item) in enumerate(chain.from_iterable(starmap(_parse_items, texts.items()))):
         response = item.status or item.hash
         if response is None:
             raise InvalidInput(path, line, "expected Status or HashKV with each Endpoint, got neither")
         header = response.header
         member = names.setdefault((header.cluster_id, header.member_id or item.endpoint), item.endpoint)
         if isinstance(response, _Status):
-            if not response.applied:
-                raise InvalidInput(path, line, "Status.raftAppliedIndex: expected an index (etcd 3.4 or later), got none")
             guarantee = SAME_REVISION
-            point = f"applied index {response.applied}"
+            point = f"applied index {response.applied}" if response.applied else _NO_INDEX
             value = f"revision {header.revision}"
-            sample = 0
+            sample = 0 if response.applied else number
         elif response.hash is None:
             raise InvalidInput(path, line, "HashKV.hash: expected a number, got none")
         else:
@@ -171,10 +176,10 @@ def _parse_items(path: str, text: str) -> Iterator[tuple[str, int, _Item]]:
         line += text.count("\n", at, found.end())
         try:
             value, at = decode(text, found.end())
-            if isinstance(value, dict) and "level" in value:
-                value = []  # This is a line of etcdctl's own log.
-                _skip_text(path, line, text[found.end() : at])
             items: list[Any] = value if isinstance(value, list) else [value]
+            if all(isinstance(item, dict) and not _OF_OTHER_OUTPUT.isdisjoint(item) for item in items):
+                items = []
+                _skip_text(path, line, text[found.end() : at])
             KeyScanner(_SCHEMA).scan_records(path, [(line, item) for item in items])
             for item in items:
                 yield path, line, msgspec.convert(item, _Item, strict=False)

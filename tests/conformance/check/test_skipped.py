@@ -44,6 +44,8 @@ DUMPS = {
     "members.json": '{"header":{"cluster_id":1,"member_id":2,"raft_term":2},"members":[{"ID":2,"name":"a"}]}\n',
     "new-members.json": '{"header":{"cluster_id":1,"member_id":2,"revision":5,"raft_term":2},"members":[{"ID":2,"name":"a"}]}\n',
     "etcd_info/endpoint_status_later.json": json.dumps([status(1, 12, 6)]),
+    "etcd_info/before_3.4.json": json.dumps([status(3, 0, 5), status(4, 0, 4)]),
+    "etcd_info/gateway.json": '{"header":{"cluster_id":"1","revision":"5"},"version":"3.5.0","leader":"2","raftIndex":"9"}\n',
     "table.txt": "| ENDPOINT | ID |\n",
     "cloud.json": '{\n "ClientId": "a",\n "Endpoint": "b"\n}\n',
     "runtime.json": '{\n "Endpoint": "b"\n}\n',

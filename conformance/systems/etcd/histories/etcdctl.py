@@ -71,6 +71,7 @@ _SCHEMA = Schema(
         "keys",
         "members",
         "member",
+        "leader",
         "leases",
         "alarms",
         "fragment",

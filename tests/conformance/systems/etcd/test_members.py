@@ -35,6 +35,10 @@ SHAPES: dict[str, Callable[[list[Item]], str]] = {
     "lines": lambda items: "\n".join(map(json.dumps, items)),
     "a call for each": lambda items: "".join(json.dumps([each]) for each in items),
     "with errors": lambda items: f'{{"level":"warn"}}\nFailed to get the status of endpoint m1 (timeout)\n{json.dumps(items)}\n',
+    "in a terminal": lambda items: f"[root@m1 ~]# etcdctl endpoint status\n{json.dumps(items)}\n[10:00:00] done\n",
+    "with other commands": lambda items: (
+        f'{{"header":{{"cluster_id":1}},"members":[]}}\n[{{"endpoint":"m1","health":true}}]\n{json.dumps(items)}\n'
+    ),
 }
 
 
@@ -46,6 +50,8 @@ SHAPES: dict[str, Callable[[list[Item]], str]] = {
         ([status(1, 9, 5), status(2, 9, 5), status(3, 9, 4)], {"same_revision": "violated"}),
         ([status(1, 9, 5), status(1, 9, 4)], {"same_revision": "violated"}),
         ([status(1, 9, 5)], {}),
+        ([status(1, 0, 5), status(2, 0, 5), status(2, 0, 6)], {}),
+        ([status(1, 0, 5), status(2, 9, 5), status(3, 9, 4)], {"same_revision": "violated"}),
         ([status(1, 9, 5), status(1, 9, 5) | {"Endpoint": "the same member"}], {}),
         ([status(1, 9, 5), status(2, 10, 4)], {}),
         ([status(1, 9, 5), status(2, 9, 4, cluster=3)], {}),
@@ -105,7 +111,7 @@ def test_the_members_that_stand_out_are_named(tmp_path: Path) -> None:
         ('[{"Endpoint":"m1"}]', ":1: expected Status or HashKV"),
         ('[{"Endpoint":"m1","Status":{"header":{}}}]', "revision"),
         ('\n[{"Endpoint":"m1","Status":{', ":2: expected the JSON of etcdctl endpoint"),
-        (json.dumps([status(1, 0, 1)]), "raftAppliedIndex: expected an index"),
+        (json.dumps(AGREEING) + '\n{"header":{"revision":5}}', ":2: "),
     ],
 )
 def test_what_cannot_be_compared(tmp_path: Path, text: str, message: str) -> None:
