@@ -146,11 +146,11 @@ class Sieve:
         return b"\n".join(lines)
 
     def _follow_object(self, number: int, line: bytes) -> None:
-        """Take a line of an object that is printed on many lines. At its end, its own keys tell whether it is an event."""
+        """Take a line of an object that is printed on many lines. It is an event only if the mark is one of its own keys."""
         if not self._depth:
             self._opened_at = number
             self._members.clear()
-        elif self._depth == 1:
+        elif self._depth == 1 or (self.signature.has_hint(line) and not self.signature.has_mark(line)):
             self._members.append(line.partition(b"{")[0].replace(b"}", b""))
         self._depth = max(0, self._depth + line.count(b"{") - line.count(b"}"))
         if not self._depth and self.signature.resembles(b"{%s}" % b" ".join(self._members)):

@@ -32,8 +32,8 @@ RULES = ("raft", "etcd")
 _NAME = re.compile(rb'"[^"]*"|\d+')
 _NODE = re.compile(rb'"node"\s*:\s*(%s)' % _NAME.pattern)
 _VOTERS = re.compile(rb'"voters"\s*:\s*\[((?:%s|[\s,])*+)' % _NAME.pattern)
-_ROTATION = re.compile(r"(?<=\.log)[.-][\d-]+|-\d{4}-\d\d-\d\dT[\d.-]+(?=\.log)|\.gz$")
-"""What logrotate and lumberjack add to the name of a log."""
+_ROTATION = re.compile(r"(\.log[.-][\d-]+|-\d{4}-\d\d-\d\dT[\d.-]+\.log)(\.gz)?$")
+"""How the name of a log ends once logrotate or lumberjack has rotated it."""
 _OPTIONS = Shape("'options'", {"rules": Literal["raft", "etcd"], "disable_conf_change_validation": None})
 
 
@@ -92,7 +92,7 @@ def _relate_facts(recordings: Sequence[Recording], _limits: Limits) -> Iterator[
 
     These are the parts of a rotated log, and files with different nodes, unless their voters show two clusters.
     """
-    logs = [_ROTATION.sub("", path) for path, _ in recordings]
+    logs = [_ROTATION.sub(".log", path) for path, _ in recordings]
     names = [_read_names(blocks) for _, blocks in recordings]
     for (first, (one, voters)), (second, (other, other_voters)) in combinations(enumerate(names), 2):
         are_apart = (voters or other_voters) and (one | voters).isdisjoint(other | other_voters)

@@ -15,6 +15,11 @@ pytestmark = pytest.mark.fast
 
 START = {"node": "a", "fact": "start", "entries": [{"term": 1}]}
 SETTINGS = {"node": "a", "hooks": {"fact": "on"}}
+RESPONSE = {
+    "header": {"cluster_id": 1, "revision": 5},
+    "kvs": [{"key": "YQ==", "create_revision": 2, "mod_revision": 2, "version": 1}],
+}
+RESPONSES = 2 * (json.dumps(RESPONSE) + "\n")
 
 
 @pytest.mark.parametrize(
@@ -23,6 +28,8 @@ SETTINGS = {"node": "a", "hooks": {"fact": "on"}}
         pytest.param(ELECTED + json.dumps(START, indent=2) + "\n", "unknown", id="indented fact"),
         pytest.param("saved {\r\n  node: 'a',\r\n  fact: 'start'\r\n}\r\n" + ELECTED, "unknown", id="fact of console.log"),
         pytest.param(json.dumps(SETTINGS, indent=2) + "\n" + ELECTED, "holds", id="indented settings"),
+        pytest.param(RESPONSES, "holds", id="responses"),
+        pytest.param(RESPONSES + json.dumps(RESPONSE, indent=2) + "\n", "unknown", id="indented response"),
         pytest.param(TWO_LEADERS.rstrip() + " caller=raft.go:7", "violated", id="text after the last fact"),
         pytest.param(ELECTED + json.dumps(START)[:-2], "holds", id="cut last fact"),
         pytest.param(HISTORY + "{:process :reader :type :invoke :f :read}", "invalid", id="named client"),
@@ -49,6 +56,8 @@ def starts(nodes: str, voters: str = "") -> str:
         ({"1.log": starts("ab", "abc"), "2.log": starts("c")}, True),
         ({"1.log": starts("ab", "ab"), "2.log": starts("cd", "cd")}, False),
         ({"1.log": starts("ab"), "2.log": starts("ab")}, False),
+        ({"raft.log.gz": starts("ab"), "raft.log": starts("ab")}, False),
+        ({"raft.log.2.gz": starts("ab"), "raft.log": starts("ab")}, True),
         ({"raft.log.1": starts("ab"), "raft.log": starts("ab")}, True),
         ({"raft-2026-01-02T03-04-05.000.log": starts("ab"), "raft.log": starts("ab")}, True),
     ],
