@@ -30,6 +30,10 @@ CASES = {
         {"kube-apiserver-cp-a": [*UP, CRASH], "kube-apiserver-cp-b": UP},
         {"kube-apiserver-cp-b": [*UP, RUNS_ON]},
     ),
+    "a crash loop": (
+        {"kube-apiserver-cp-a": [*UP, *repeat("panic: no", 100, 130, 15)], "kube-apiserver-cp-b": UP},
+        {"kube-apiserver-cp-b": [*UP, RUNS_ON]},
+    ),
     "a silent server": (
         {"kube-apiserver-cp-a": [*UP, CRASH], "kube-apiserver-cp-b": UP, "kube-scheduler": LEADER},
         {"kube-scheduler": [(40, ATTEMPTS), (120, ACQUIRES)]},

@@ -242,11 +242,13 @@ class _ControlPlane:
     def _list_substitutes(self, witness: Witness, role: str, failure: Period, others: Sequence[Witness]) -> Iterator[str]:
         replicas = [other for other in others if role in other.roles and not other.may_be_extension]
         if role == API_SERVER:
+            # A server in a crash loop has been down since its first exit.
+            since = min(period.start for period in (failure, *self._failing) if period.name == witness.name)
             # A healthy server is silent for minutes, but so is a dead one. That suffices only beside a planned shutdown.
             writes = [*map(_find_last_tenure, others), *(tenure.end for tenure in self._audited)]
-            is_served = failure.value == Status.STOPPED or max(writes, default=-inf) > failure.start + CLOCKS_DIFFER_S
+            is_served = failure.value == Status.STOPPED or max(writes, default=-inf) > since + CLOCKS_DIFFER_S
             for other in replicas:
-                has_run_on = any(line.last_time > failure.start and not line.is_unserved for line in other.lines)
+                has_run_on = any(line.last_time > since and not line.is_unserved for line in other.lines)
                 is_stale = failure.end - other.lines[-1].time >= STALE_S
                 if (is_served or has_run_on) and not is_stale and not _is_starting(other, self._find_last_service(other)):
                     yield other.name
