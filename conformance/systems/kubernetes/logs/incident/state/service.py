@@ -244,9 +244,10 @@ class _ControlPlane:
         if role == API_SERVER:
             # A server in a crash loop has been down since its first exit.
             since = min(period.start for period in (failure, *self._failing) if period.name == witness.name)
-            # A healthy server is silent for minutes, but so is a dead one. That suffices only beside a planned shutdown.
+            # A healthy server is silent for minutes, but so is a dead one. That suffices only beside a shutdown or a few errors.
             writes = [*map(_find_last_tenure, others), *(tenure.end for tenure in self._audited)]
-            is_served = failure.value == Status.STOPPED or max(writes, default=-inf) > since + CLOCKS_DIFFER_S
+            is_slight = failure.value == Status.STOPPED or (failure.value == Status.FAILING and failure.end - since < LASTING_S)
+            is_served = is_slight or max(writes, default=-inf) > since + CLOCKS_DIFFER_S
             for other in replicas:
                 has_run_on = any(line.last_time > since and not line.is_unserved for line in other.lines)
                 is_stale = failure.end - other.lines[-1].time >= STALE_S
