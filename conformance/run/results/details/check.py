@@ -119,9 +119,10 @@ class StatePeriod(Struct, omit_defaults=True):
 
     subject: str
     """Of etcd: `member`, `cluster`, `leader`, `quorum`, `alarm` or `stores`. Of Kubernetes: `apiserver`, `api` for all of
-    these, `candidate` for a Lease, `election` for all of these, `lease`, or `witness` for a process without a substitute."""
+    these, `candidate` for a Lease, `election` for all of these, `lease`, `witness` for a process without a substitute, or
+    `dependency` for a webhook or a KMS plugin."""
     name: str
-    """The process or the Lease. It is empty for etcd or the API as a whole."""
+    """The process, the Lease or the dependency. It is empty for etcd or the API as a whole."""
     value: str
     """A cluster id, a leader, a holder or an alarm. A process is `up`, `serving`, `leaderless`, `unreachable`, `failing`,
     `stalled`, `crashed`, `stopped` or `removed`. A service is `present`, `lost`, `stalled` or `split`, or `doubtful` if it fails

@@ -37,7 +37,7 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.tenures import Tenure
 from kubeproof.conformance.systems.kubernetes.logs.history.history import REMEMBERED, TOO_FEW_VERSIONS
 from kubeproof.conformance.systems.kubernetes.logs.incident import coordinated, leases, servers
 from kubeproof.conformance.systems.kubernetes.logs.incident.changes import build_incident
-from kubeproof.conformance.systems.kubernetes.logs.incident.state.audited import find_failing_writes, list_tenures
+from kubeproof.conformance.systems.kubernetes.logs.incident.state.audited import add_refusals, find_failing_writes, list_tenures
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.outages import find_outages
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.periods import Period
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.verdict import account_for_state
@@ -113,6 +113,7 @@ def build_log_result(checker: LogChecker, files: Sources, components: ComponentL
     if not checker.context.audited.is_test and not checker.context.audited.is_simulated:  # These may end during a fault.
         periods += coordinated.find_audited_vacancies(checker.shared.tenures, files.locate)
         periods += find_failing_writes(checker.context.audited, files.locate)
+        periods = add_refusals(periods, checker.context.audited, end, files.locate)
     if checker.findings.found[ONE_LEADER]:
         for unfenced in checker.shared.unfenced.values():
             leases.draw_unfenced(unfenced, tenures[unfenced.lease], timeline, files.locate)

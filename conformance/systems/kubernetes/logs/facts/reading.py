@@ -45,12 +45,21 @@ OPAQUE = frozenset({"configmaps", "secrets"})
 """Audit policies omit the bodies of these resources, which are confidential."""
 
 
+Target = tuple[str, str, str, str]
+"""The verb, resource, subresource and namespace of a request. A webhook selects its requests by these."""
+
+
 class ServerError(NamedTuple):
     """A response with a status of 500 or more."""
 
     time: float
     place: int
     message: str
+
+
+def _append_thinned(lines: list[ServerError], line: ServerError) -> None:
+    if not lines or abs(line.time - lines[-1].time) >= 1:
+        lines.append(line)
 
 
 @dataclass(slots=True)
@@ -92,15 +101,24 @@ class Audited:
     is_test: bool = False
     """Whether the clients of a test have written them: with one clock, and with every write to the objects that they create."""
     trials: Trials = field(default_factory=Trials)
-    last_write: float = 0.0
-    """When the last accepted write has ended."""
+    last_writes: dict[Target, float] = field(default_factory=dict)
+    """When the last accepted write of each kind has ended."""
+    refusals: dict[tuple[str, Target], list[ServerError]] = field(default_factory=dict)
+    """The requests that have failed for the lack of a webhook or a KMS plugin, by its name. At most one is kept in a second."""
     server_errors: list[ServerError] = field(default_factory=list)
     """Writes and reads of Leases that have got a status of 500 or more, at most one in a second."""
 
     def note_server_error(self, line: ServerError) -> None:
         """Record that a server has failed to answer a request."""
-        if not self.server_errors or abs(line.time - self.server_errors[-1].time) >= 1:
-            self.server_errors.append(line)
+        _append_thinned(self.server_errors, line)
+
+    def note_refusal(self, dependency: str, target: Target, line: ServerError) -> None:
+        """Record that a server has refused a request, because it cannot call a dependency."""
+        _append_thinned(self.refusals.setdefault((dependency, target), []), line)
+
+    def note_write(self, target: Target, time: float) -> None:
+        """Record that a server has accepted a write."""
+        self.last_writes[target] = max(time, self.last_writes.get(target, time))
 
     def note_client_list(self, plural: str, time: float) -> None:
         """Record that a client has listed a resource."""

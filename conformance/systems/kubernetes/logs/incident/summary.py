@@ -84,6 +84,8 @@ def list_losses(incident: Incident) -> list[StatePeriod]:
 def mark_start(period: StatePeriod) -> TimelineMark:
     """Return the start of a failure as an event."""
     subject = f"Lease {period.name}" if period.subject == Subject.ELECTION else period.name or "the whole control plane"
+    if period.subject == Subject.DEPENDENCY:
+        subject = f"the requests that need {period.name}"
     return TimelineMark(
         period.start,
         period.sentence,

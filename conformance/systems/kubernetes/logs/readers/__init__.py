@@ -6,6 +6,7 @@
   parallel.py and pieces.py read a long audit log with several processes.
 - watches.py reads recorded watches, etcd.py the events of etcd, clients.py the request logs of clients, and runs.py kubeproof's
   own Runs, with trials.py for those of tests.
+- dependencies.py recognizes the failed calls of webhooks and KMS plugins, in audit logs and in ordinary ones.
 - components/ reads the ordinary text logs of etcd and other components. These have no resourceVersions, so it also has their
   own checks.
 """

@@ -60,6 +60,7 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.reading import (
     read_rows,
 )
 from kubeproof.conformance.systems.kubernetes.logs.readers.cloud_senders import identify_cloud_controller
+from kubeproof.conformance.systems.kubernetes.logs.readers.dependencies import name_dependency
 from kubeproof.conformance.systems.kubernetes.logs.readers.heartbeats import read_heartbeat
 from kubeproof.conformance.systems.kubernetes.logs.readers.servers import Servers
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
@@ -196,14 +197,17 @@ class AuditReader:
             self._keep_exchange(event, reference, request, status.code)
 
         is_write = verb not in ("get", "list")
+        target = "update" if verb == "patch" else verb, resource, reference.subresource, reference.namespace
         if not 200 <= status.code < 300:
-            if status.code >= 500 and (is_election or (is_write and "webhook" not in status.message)):
+            if status.code >= 500 and (dependency := name_dependency(status.message)):
+                self._audited.note_refusal(dependency, target, ServerError(ended, place, status.message))
+            elif status.code >= 500 and (is_election or (is_write and "webhook" not in status.message)):
                 self._audited.note_server_error(ServerError(ended, place, status.message))
             if verb == "list" and status.code == 404:
                 self._audited.unserved.add((reference.resource, reference.api_version))
             return _read_failure(event, reference, status, request, resource)
-        if is_write and ended > self._audited.last_write and not _may_be_dry_run(event, reference):
-            self._audited.last_write = ended
+        if is_write and not _may_be_dry_run(event, reference):
+            self._audited.note_write(target, ended)
         may_be_heartbeat = resource == "leases" and not is_election and verb == "update" and status.code == 200
         if resource == "leases" and not is_election and verb in ("update", "patch"):
             self._audited.live_nodes.add(reference.name)

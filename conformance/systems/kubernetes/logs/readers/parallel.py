@@ -142,7 +142,11 @@ class ParallelReader:
         audited.controller_writes += summary.audited.controller_writes
         audited.has_reads |= summary.audited.has_reads
         audited.has_routine |= summary.audited.has_routine
-        audited.last_write = max(audited.last_write, summary.audited.last_write)
+        for target, time in summary.audited.last_writes.items():
+            audited.note_write(target, time)
+        for (dependency, target), errors in summary.audited.refusals.items():
+            for error in errors:
+                audited.note_refusal(dependency, target, error._replace(place=lines.place + error.place))
         for error in summary.audited.server_errors:
             audited.note_server_error(error._replace(place=lines.place + error.place))
         read = partial(_read_renumbered, spill, lines.place, self._servers.number, actors)

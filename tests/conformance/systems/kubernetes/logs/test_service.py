@@ -60,7 +60,7 @@ CASES = {
     "a server without etcd": ({"kube-apiserver": repeat(NO_STORE, 60, 120, 5)}, {"kube-scheduler": [(125, ACQUIRES)]}),
     "a server that cannot read one resource": (
         {"kube-apiserver": [(35, SYNCED), *repeat(UNREADABLE.format("no matching prefix found"), 60, 120)]},
-        {"kube-apiserver": [(35, SYNCED), *repeat(UNREADABLE.format("conversion webhook failed"), 60, 120)]},
+        {"kube-apiserver": [(35, SYNCED), *repeat(UNREADABLE.format("too old resource version"), 60, 120)]},
     ),
     "a server whose provider of keys is down": (
         {"kube-apiserver": [(35, SYNCED), *repeat(UNREADABLE.format("failed to decrypt: context deadline exceeded"), 60, 120)]},

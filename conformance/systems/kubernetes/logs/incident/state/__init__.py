@@ -11,7 +11,7 @@ logs a success, or goes on logging without the complaint. A log that is silent o
   splits.py finds two stores that claim the same members.
 - servers.py follows the API servers, and holders.py the candidates for each Lease. Both use processes.py.
   crash_loops.py finds leaders that crash in turn, and successors.py the replicas that may be back under another name.
-- audited.py adds what audit logs show of both.
+- dependencies.py follows the webhooks and KMS plugins that the API needs. audited.py adds what audit logs show of all three.
 - witnesses.py tells which processes the claim is about, and service.py finds each of these that has not got over a failure.
 - outages.py joins what fails at the same time, and tells it from an orderly shutdown. wording.py has the sentences.
   effects.py tells which parts of an outage another part explains.

@@ -5,13 +5,14 @@ from collections.abc import Sequence
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.periods import Period, Status, Subject
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.symptoms import hide_varying
 
-_WITH_SYMPTOMS = (Subject.API, Subject.ELECTION, Subject.WITNESS)
+_WITH_SYMPTOMS = (Subject.API, Subject.DEPENDENCY, Subject.ELECTION, Subject.WITNESS)
 
 
 def name_failure(id_: str, period: Period) -> str:
     """Return the start of the keys of a period. Only for a state of etcd is that narrow enough."""
+    name = period.name.removeprefix("the ")
     node = "" if period.node in period.name else f"on {period.node}"
-    return f"{id_}: {period.subject} {period.name} {node}".strip()
+    return f"{id_}: {period.subject} {name} {node}".strip()
 
 
 def list_keys(id_: str, period: Period, processes: Sequence[Period] = ()) -> list[str | None]:

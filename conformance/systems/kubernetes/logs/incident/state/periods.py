@@ -36,6 +36,8 @@ class Subject(StrEnum):
     QUORUM = "quorum"
     ALARM = "alarm"
     API = "api"
+    DEPENDENCY = "dependency"
+    """A webhook or a KMS plugin, without which the API refuses some requests."""
     ELECTION = "election"
     WITNESS = "witness"
     """A process that fails, and for which no replica stands in."""
@@ -67,7 +69,7 @@ class Status(StrEnum):
 
 
 PROCESSES = (Subject.MEMBER, Subject.API_SERVER, Subject.CANDIDATE)
-SERVICES = (Subject.QUORUM, Subject.ALARM, Subject.API, Subject.ELECTION, Subject.WITNESS)
+SERVICES = (Subject.QUORUM, Subject.ALARM, Subject.API, Subject.DEPENDENCY, Subject.ELECTION, Subject.WITNESS)
 _HEALTHY = (Status.UP, Status.SERVING, Status.PRESENT, Status.REMOVED)
 
 

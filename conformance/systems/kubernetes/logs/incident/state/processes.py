@@ -26,6 +26,8 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages i
 
 RETRY_S = 20.0
 """A failing process logs its next error within this time: an API server renews its Lease every 10 s, with a timeout as long."""
+BACKOFF_S = 70.0
+"""An informer waits for up to a minute before it lists again, and a connection times out after 10 s."""
 FAILED_ATTEMPTS = 3
 """Fewer errors are no series."""
 TAIL_LINES = 20

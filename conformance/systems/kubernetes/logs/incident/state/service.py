@@ -29,6 +29,7 @@ from kubeproof.conformance.systems.kubernetes.logs.incident.state.periods import
     open_period,
 )
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.processes import (
+    BACKOFF_S,
     FAILED_ATTEMPTS,
     RETRY_S,
     has_replaced,
@@ -51,8 +52,6 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages i
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.replicas import compare_names
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.roles import ELECTED, NAMING_LEASES
 
-BACKOFF_S = 70.0
-"""An informer waits for up to a minute before it lists again, and a connection times out after 10 s."""
 DRAIN_S = 90.0
 """An API server that is shut down waits a minute for its requests, which may fail meanwhile."""
 _STARTS = (Kind.BEGINS, Kind.ATTEMPTS)

@@ -51,6 +51,11 @@ _PHRASES: dict[tuple[Subject | None, str | None], Phrases] = {
         "every API server in these logs is failing",
         "an API server stops failing",
     ),
+    (Subject.DEPENDENCY, None): Phrases(
+        "requests that need {name} have been failing",
+        "requests that need {name} failed",
+        "requests that need {name} start to fail",
+    ),
     (Subject.ELECTION, Status.LOST): Phrases(
         "Lease {lease} has had no leader", "Lease {lease} had no leader", "Lease {lease} expires, and gets no new leader"
     ),

@@ -42,7 +42,7 @@ class Log:
     """Errors and failed heartbeats. They only explain, so they are kept apart from the entries that the checks read."""
     successes: list[Entry] = field(default_factory=list)
     """The lines that end a successful start. They only explain, too."""
-    bursts: dict[tuple[Kind, str, bool], Entry] = field(default_factory=dict)
+    bursts: dict[tuple[Kind, str, bool, str], Entry] = field(default_factory=dict)
     zones: list[Time] = field(default_factory=list)
     """Some times with a zone, also of lines that are no entries."""
     possible_successors: list[Log] = field(default_factory=list, repr=False)
@@ -83,6 +83,8 @@ class Entry:
     """The error that the line states."""
     is_unserved: bool = False
     """Whether the line says that the API or etcd has not served a request of its process."""
+    dependency: str = ""
+    """The webhook or the KMS plugin for whose lack the API has refused a request."""
     warning: str = ""
     """The message of a line that is not marked as an error, but whose words tell of a failure."""
     longest_after_s: float = 0.0

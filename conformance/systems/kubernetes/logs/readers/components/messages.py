@@ -14,6 +14,7 @@ from functools import cache, lru_cache
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors import KNOWN_ERRORS, Depth, KnownError
+from kubeproof.conformance.systems.kubernetes.logs.readers.dependencies import DEPENDENCIES
 
 
 class Kind(Enum):
@@ -158,7 +159,7 @@ FATAL = "exits with a fatal error"
 _UNANSWERED = "(?:code = DeadlineExceeded|code = Unavailable|latest balancer error)"
 _NOT_ROUTINE = rf"(?!{_GAP}(?:cancell?ed|resource version))"
 _CACHER = rf"cacher \(\S{{1,255}}\): unexpected ListAndWatch error(?=: (?!{_GAP}webhook){_NOT_ROUTINE})"
-"""An API server logs this every second while it cannot read a resource. A failing conversion webhook is another program."""
+"""An API server logs this every second while it cannot read a resource. A conversion webhook is one of the DEPENDENCIES."""
 _NO_STORE = "gets no response from etcd"
 _NO_HEARTBEAT = "cannot renew its heartbeat"
 OF_K3S = r'(?:(?:k3s|rke2)[\w-]{0,16}\[\d{1,10}\]: time="[\dT:.-]{19,29}|(?<!\]: )time="[\dT:-]{19})(?:Z|[+-][\d:]{5})" level='
@@ -363,6 +364,7 @@ PATTERNS = (
     _pattern(Kind.STORE_ERROR, "unary invoker failed", f"retrying of unary invoker failed(?={_GAP}{_UNANSWERED})", _NO_STORE),
     _pattern(Kind.ERROR, "ailed to list ", _CACHER, FAILS_TO_READ),
     *map(_match_error, KNOWN_ERRORS),
+    *[_pattern(Kind.ERROR, row.keyword, row.expression, "reports a failed call of the API server") for row in DEPENDENCIES],
     # Each API server has these kinds, so any error is one of the server or of the way to it.
     _pattern(Kind.ERROR, "ailed to list ", rf"ailed to list \*v1\.(?:Pod|Node|Service)(?=: {_NOT_ROUTINE})", "cannot list"),
     *[_pattern(Kind.PRINTS, words, PRINTED) for words in ("Error: ", "exec /", "exec user process")],

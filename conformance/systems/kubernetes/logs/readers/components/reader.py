@@ -65,6 +65,7 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.components.roles impo
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.supervisors import assign_exits
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.times import Time
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.wrappers import join_wrappers
+from kubeproof.conformance.systems.kubernetes.logs.readers.dependencies import name_dependency
 
 BURST_S = 10.0
 """Equal hints within this many seconds of a first one are only counted."""
@@ -358,6 +359,8 @@ def _make_entry(log: Log, line: int, found: MessageMatch, time: Time, pid: str) 
         entry.is_unserved = is_about_the_api(found.text)
     elif pattern.kind in (Kind.LEASE_ERROR, Kind.HEARTBEAT):
         entry.is_unserved = not _RACE.search(found.text)
+    if pattern.kind in (Kind.ERROR, Kind.LEASE_ERROR, Kind.HEARTBEAT):
+        entry.dependency = name_dependency(found.text)
     if groups.get("last_term"):
         entry.last = tuple(int(digits) for name in ("last_term", "last_index") if (digits := groups.get(name)))
         entry.offered = tuple(int(digits) for name in ("offered_term", "offered_index") if (digits := groups.get(name)))
@@ -391,7 +394,7 @@ def _append(log: Log, entry: Entry) -> None:
     if entry.kind in (Kind.REACHABLE, Kind.DISARMS):
         log.bursts.clear()  # What follows a recovery is no repetition of what preceded it.
     if entry.kind in _REPEATED:
-        key = entry.kind, entry.hint or entry.other, entry.is_unserved
+        key = entry.kind, entry.hint or entry.other, entry.is_unserved, entry.dependency
         first = log.bursts.get(key)
         if first is not None and abs(entry.time - first.time) < (BURST_S if entry.hint else SIMULTANEOUS_S):
             first.count += 1
