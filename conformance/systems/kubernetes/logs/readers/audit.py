@@ -518,7 +518,7 @@ def _read_delete_collection(
 def _may_be_dry_run(event: AuditEvent, reference: _Reference) -> bool:
     """Whether a write may have stored nothing. Only a deletion or an eviction has its options in the body."""
     has_options = event.verb.startswith("delete") or reference.subresource == "eviction"
-    return "dryRun=" in event.uri or (has_options and b'"dryRun"' in bytes(event.request_object))
+    return is_dry_run(event.uri) or (has_options and b'"dryRun"' in bytes(event.request_object))
 
 
 def _read_dry_run(

@@ -7,6 +7,7 @@ import tomllib
 import pytest
 
 import kubeproof
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.reader import ComponentLogs
 from tests.conformance.systems.kubernetes.logs.test_against_specifications import AUDIT
 from tests.conformance.systems.kubernetes.logs.test_causes import RETRIEVING, check_audit_log, make_request
 from tests.conformance.systems.kubernetes.logs.test_components import ACQUIRES, ATTEMPTS, FAILS, klog, saved
@@ -128,6 +129,23 @@ def test_the_key_of_an_audit_log_has_the_error_of_its_servers(tmp_path):
     fail("etcdserver: request timed out", update_accepted=True)
     assert fail("etcdserver: request timed out") == "holds"
     assert fail("etcdserver: mvcc: database space exceeded") == "unknown"
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        f"I0312 09:10:11.5 1 kubelet_node_status.go:76] {REGISTERS} node-1",
+        f'I0312 09:10:11.5 1 kubelet_node_status.go:76] "{REGISTERS}" node="node-1"',
+        *(
+            json.dumps({"ts": 1773306611500.5, "caller": "kubelet/kubelet_node_status.go:76", "msg": REGISTERS, "node": node})
+            for node in ("node-1", {"name": "node-1"})
+        ),
+    ],
+)
+def test_the_node_for_the_key_of_a_kubelet_is_read_in_each_format(line):
+    logs = ComponentLogs()
+    logs.read("kubelet.log", [f"{line}\n".encode()])
+    assert [entry.other for log in logs.finish(None) for entry in log.lines] == ["node-1"]
 
 
 def accept_audit_log(folder, text, **options):

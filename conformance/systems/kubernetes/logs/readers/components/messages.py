@@ -60,7 +60,7 @@ class Kind(Enum):
     PREFERS = auto()
     WORKS = auto()  # only the holder of a Lease does this, whose component is the hint
     BEGINS = auto()  # one of the first lines of a process, whose component is the hint
-    READY = auto()  # a process has started successfully; other: the cache, if that serves only authentication
+    READY = auto()  # a process has started successfully; other: a kubelet's node, or a cache for authentication
     PRINTS = auto()  # other: an error without the header of a logger (last_words.py)
     EXITS = auto()
     STOPS = auto()
@@ -189,7 +189,7 @@ APPLIES_SLOWLY = "applies a request slowly"
 SYNCS_SLOWLY = "syncs its disk slowly"
 QUERIES_SLOWLY = "waits for a slow SQL query of its datastore"
 LOSES_EVENTS = "loses audit events, since its audit backend fails"
-_REGISTERED = r"(?:\W{1,4}(?:node\W{1,4})?(?P<other>[a-z0-9][a-z0-9.-]{0,252}))?"
+_REGISTERED = rf'(?:(?:{_GAP}? node(?:\.name)?=[\\"]{{0,2}}| )(?P<other>[a-z0-9][a-z0-9.-]{{0,252}}+)(?!=))?'
 
 # A keyword lacks its first letter if some versions write that as a capital, as older ones of hashicorp/raft do.
 PATTERNS = (
