@@ -66,6 +66,8 @@ CLIENTS_PER_MEMBER = 2
 INTERRUPTED = "the test was interrupted"
 ACROSS_FAULT = "across a fault"
 AFTER_FAULT = "after a fault"
+WIDE_ENDINGS = "", ": missing", ": surplus", ": wrong", ": out of order or repeated"
+"""Stored keys may have these in place of the detail in brackets."""
 _BY_ID = {need.id: need for need in (*NEEDS, *COMPACTION_NEEDS, *EXTRAS)}
 _GROUP_OF = {id_: group for group in MOSTLY_WAITING for id_ in group}
 
@@ -343,6 +345,9 @@ def _identify(finding: AnyFinding) -> str | None:
     """Return the key of a finding. One without a code has ended its check, or cannot be linearized, so it cannot be accepted."""
     key = make_key(finding) if finding.code else None
     reject_wide_key(f"{finding.property}: {ACROSS_FAULT}" if finding.variant == ACROSS_FAULT else finding.property, key)
+    comparison, has_detail, _ = finding.code.partition(" [")
+    for ending in WIDE_ENDINGS if has_detail else ():
+        reject_wide_key(make_key(finding._replace(code=comparison + ending)), key)
     return key
 
 

@@ -52,10 +52,14 @@ def check_compaction_key(probe: Probe) -> None:
         _check_real_key(probe)
         return
     probe.expect("success of the transaction that expects version 0 of an absent key", True, first.succeeded)
-    probe.expect("success of the transaction that expects version 1", True, probe.call(_make_claim(key, 1, b"2")).succeeded)
+    second = probe.call(_make_claim(key, 1, b"2"))
+    probe.expect("success of the transaction that expects version 1", True, second.succeeded)
+    if not (first.succeeded and second.succeeded):
+        raise Undecided("a transaction with the current version has failed, so one with a stale version cannot be checked")
     stale = probe.call(_make_claim(key, 1, b"3"))
     probe.expect("success of the transaction that expects the stale version 1", False, stale.succeeded)
-    probe.expect("values that the failed transaction has read", [b"2"], [entry.value for entry in decode_conflict(probe, stale)])
+    values = [entry.value for entry in decode_conflict(probe, stale)]
+    probe.expect("values that the failed transaction has read", [b"2"], values, detail="others" if values else "none")
     for pair in stale.responses[0].kvs:
         probe.expect("version that the failed transaction has read", 2, pair.version)
 
@@ -153,7 +157,7 @@ def check_compacted_slow_watch(probe: Probe) -> None:
     random = Random(0)
     with probe.client.watch_with_small_window() as connection:
         stream = WatchStream(probe, connection)
-        start = probe.read().revision + 1
+        start = probe.read_start()
         watches = [stream.create("nodes/", start) for _ in range(CONGESTING_WATCHES)]
         probe.put("nodes/a")
         for watch in watches:
@@ -163,7 +167,7 @@ def check_compacted_slow_watch(probe: Probe) -> None:
                 probe.put("nodes/a", random.randbytes(CONGESTING_VALUE_BYTES))
             past, revision = _write_history(probe)
             is_compacted = _compact(probe, revision)
-            watches.append(Watch(stream, COLLECTION, past))
+            watches.append(Watch(stream, COLLECTION, past, is_resumed=True))
             stream.request(watches[-1])
             # etcd looks at all watches that are behind at intervals. Each such watch on a free stream awaits one of these.
             for _ in range(2):
@@ -180,12 +184,12 @@ def _expect_ended_or_complete(probe: Probe, watches: Sequence[Watch]) -> None:
     try:
         is_patient = True
         for watch in watches:  # They share a stream, so one timeout is enough for all.
-            is_patient = watch.expect_changes(is_patient=is_patient) and is_patient
+            is_patient = watch.expect_changes("after its pause", is_patient=is_patient) and is_patient
     except Failed:
         probe.read("health")
         for watch in watches:
             watch.has_ended = True
-            watch.expect_changes()
+            watch.expect_changes("after its pause")
     for watch in watches:
         watch.expect_progress_in_order()
 
@@ -204,7 +208,7 @@ def _write_history(probe: Probe) -> tuple[int, int]:
 
 def _expect_canceled_or_complete(probe: Probe, start: int, is_compacted: bool) -> None:
     with suppress(Compacted), open_watch(probe, start=start) as watch:
-        watch.expect_changes()
+        watch.expect_changes("from a compacted revision")
         if not is_compacted:
             raise Undecided(NOT_COMPACTED)
 

@@ -8,10 +8,10 @@ lists the checks.
 from functools import partial
 from threading import Barrier
 
+from kubeproof.conformance.conform.store.differences import Entry
 from kubeproof.conformance.conform.store.history import History
 from kubeproof.conformance.conform.store.probe import (
     CLIENTS,
-    Entry,
     Probe,
     Stopped,
     Undecided,

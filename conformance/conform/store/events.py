@@ -9,7 +9,8 @@ from collections.abc import Callable
 from functools import partial
 from random import Random
 
-from kubeproof.conformance.conform.store.probe import ADDED, COLLECTION, Probe, Verification, show_value
+from kubeproof.conformance.conform.store.differences import find_originals
+from kubeproof.conformance.conform.store.probe import COLLECTION, Probe, Verification
 from kubeproof.conformance.conform.store.reads import NEIGHBOURS
 from kubeproof.conformance.conform.store.watch import Canceled, Watch, WatchStream, open_watch
 from kubeproof.conformance.record.etcd.client import Failed
@@ -59,11 +60,11 @@ def span_watch_previous_values(probe: Probe) -> Verification:
 
 def _expect_previous_values(probe: Probe, watch: Watch) -> None:
     watch.expect_changes()
+    writes = find_originals(probe.list_changes(watch.name, watch.start), watch.changes)
     for change, previous in zip(watch.changes, watch.previous_values, strict=True):
-        if change.type != ADDED:
-            got = "none" if previous is None else show_value(previous)
-            for before in probe.compute_state(change.name, change.revision - 1):
-                probe.expect(f"previous value in the event {change}", show_value(before.value), got)
+        if write := writes.get(change):  # The type and the revision of the event may be wrong.
+            for before in probe.compute_state(write.name, write.revision - 1):
+                watch.expect_previous_value(write, before.value, previous)
 
 
 def check_watch_resumed(probe: Probe) -> None:
@@ -104,7 +105,7 @@ def check_watch_shared_stream(probe: Probe) -> None:
         probe.put("pods/b")
         probe.put("nodes/a")
         for watch in others:
-            watch.expect_changes()
+            watch.expect_changes("after another one was canceled")
 
 
 def check_watch_under_load(probe: Probe) -> None:
@@ -122,11 +123,13 @@ def _watch_burst(probe: Probe) -> None:
                 if client == 0 and number % WRITES_PER_WATCH == 0:
                     watches.append(first.stream.create(start=revision))
 
-        watches = [first]
+        watches: list[Watch] = []
         probe.run_clients(write)
-        watches.append(first.stream.create(start=first.start))
+        behind = first.stream.create(start=first.start)
+        first.expect_changes()
         for watch in watches:
-            watch.expect_changes()
+            watch.expect_changes("among the writes")
+        behind.expect_changes()
 
 
 def check_watch_slow_reader(probe: Probe) -> None:
@@ -139,13 +142,14 @@ def check_watch_slow_reader(probe: Probe) -> None:
         with stream.pause():
             for _ in range(BACKLOG):
                 probe.put("pods/a", random.randbytes(BACKLOG_VALUE_BYTES))
-            other.expect_changes()
+            other.expect_changes("beside a slow one")
         try:
-            slow.expect_changes()
+            slow.expect_changes("after its pause")
             probe.put("pods/a")
-            slow.expect_changes()
+            slow.expect_changes("after its pause")
         except Canceled, Failed:
             # Kubernetes then lists again, or resumes after the last event. So only a gap before that would go unnoticed.
             probe.read("health")
-            probe.expect_same(f"event of {slow}", probe.list_changes()[: len(slow.changes)], slow.changes)
+            slow.has_ended = True
+            slow.expect_changes("after its pause")
         slow.expect_progress_in_order()

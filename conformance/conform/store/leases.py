@@ -7,13 +7,12 @@ rewriting a key detaches it from its old lease. needs.py lists them.
 
 import time
 
+from kubeproof.conformance.conform.store.differences import DELETED
 from kubeproof.conformance.conform.store.probe import (
-    DELETED,
     Probe,
     Undecided,
     Verification,
     Violated,
-    show_value,
 )
 from kubeproof.conformance.conform.store.watch import Watch, open_watch
 from kubeproof.conformance.record.etcd.client import Failed
@@ -38,14 +37,15 @@ def check_lease_expiry(probe: Probe) -> None:
         lease, ttl_s = _grant(probe, SHORT_S)
         for name in names:
             _attach(probe, name, lease, started)
-        _wait_for_deletion(watch, names, ttl_s, enough=1)
+        has_expired = _wait_for_deletion(watch, names, ttl_s, enough=1)
         elapsed_s = time.monotonic() - started
-        _wait_for_deletion(watch, names, ttl_s, enough=len(names))
+        if not (has_expired and _wait_for_deletion(watch, names, ttl_s, enough=len(names))):
+            raise Undecided("a key with a lease got no event of its deletion, so the time of its expiry cannot be checked")
     probe.require(elapsed_s >= SHORT_S - TOLERANCE_S, f"a key with a lease of {SHORT_S} s was deleted after {elapsed_s:.1f} s")
     for change, previous in zip(watch.changes, watch.previous_values, strict=True):
         if change.type == DELETED:
             for last in probe.compute_state(change.name):
-                probe.expect(f"previous value in the event {change}", show_value(last.value), show_value(previous or b""))
+                watch.expect_previous_value(change, last.value, previous)
     probe.expect_same("list after the lease has expired", [], probe.read().entries)
 
 
@@ -112,9 +112,11 @@ def _replace_leases(probe: Probe, short_s: int) -> int:
 
 
 def _expect_replaced(watch: Watch, ttl_s: int) -> None:
-    _wait_for_deletion(watch, ["pods/expiring"], ttl_s, enough=1)
+    probe = watch.stream.probe
+    if not _wait_for_deletion(watch, ["pods/expiring"], ttl_s, enough=1) and probe.read("pods/expiring").entries:
+        raise Undecided("a lease has not expired, so it cannot be checked whether keys outlive their former lease")
     for name in ("pods/renewed", "pods/permanent"):
-        watch.stream.probe.expect_state("after its former lease has expired", name)
+        probe.expect_state("after its former lease has expired", name)
 
 
 def _grant(probe: Probe, ttl_s: int) -> tuple[int, int]:
@@ -134,13 +136,17 @@ def _attach(probe: Probe, name: str, lease: int, started: float) -> None:
         raise
 
 
-def _wait_for_deletion(watch: Watch, names: list[str], ttl_s: int, enough: int) -> None:
+def _wait_for_deletion(watch: Watch, names: list[str], ttl_s: int, enough: int) -> bool:
+    """Require events for the deletion of enough keys, and return whether they have come."""
+
     def list_remaining() -> list[str]:
         deleted = {change.name for change in watch.changes if change.type == DELETED}
         return [name for name in names if name not in deleted]
 
-    if not watch.stream.wait(lambda: len(names) - len(list_remaining()) >= enough, extra_s=ttl_s):
-        probe = watch.stream.probe
-        name = list_remaining()[0]
+    if watch.stream.wait(lambda: len(names) - len(list_remaining()) >= enough, extra_s=ttl_s):
+        return True
+    probe = watch.stream.probe
+    for name in list_remaining():
         problem = "still exists" if probe.read(name).entries else "was deleted without an event"
         probe.require(False, f"{name} {problem}, {probe.timeout_s:g} s after the end of its lease of {ttl_s} s")
+    return False

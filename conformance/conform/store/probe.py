@@ -2,7 +2,8 @@
 
 Each check gets a `Probe` with its own key prefix. The probe remembers every acknowledged write, so it can compute what a read
 or a watch must return, and which keys to delete afterwards. A check reports its outcome by `require` and `expect`, or by an
-exception if it cannot go on.
+exception if it cannot go on. `require` and `expect` return in spite of a difference if the user may accept it. So what a check
+does next must follow from the model and not from the response, or else the check must raise Undecided.
 
 A probe reads and watches at one member of the store, and writes through the others. So every check also tests that a member has
 what another one has acknowledged.
@@ -11,7 +12,6 @@ The requests have exactly the form of etcd's client/v3/kubernetes/client.go, sin
 response, only the fields that Kubernetes reads are kept.
 """
 
-import re
 import time
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
@@ -20,6 +20,7 @@ from itertools import count, zip_longest
 from queue import SimpleQueue
 from typing import Any, NamedTuple
 
+from kubeproof.conformance.conform.store.differences import ADDED, DELETED, MODIFIED, Change, Entry, generalize, list_differences
 from kubeproof.conformance.record.etcd.client import DEADLINE_EXCEEDED, UNAVAILABLE, Client, Failed
 from kubeproof.conformance.record.etcd.endpoint import Endpoint
 from kubeproof.conformance.run.limits import Limits
@@ -32,15 +33,11 @@ from kubeproof.impl.store.records import KeyValue
 Verification = Callable[[], object]
 """The second half of a check, which tests after a fault what the first half has written before it."""
 
-ADDED = "ADDED"
-MODIFIED = "MODIFIED"
-DELETED = "DELETED"
 COMPACTED = "etcdserver: mvcc: required revision has been compacted"
 FUTURE = "etcdserver: mvcc: required revision is a future revision"
 """etcd's client recognises errors by their text (api/v3rpc/rpctypes/error.go)."""
 COLLECTION = "pods/"
 CLIENTS = 4
-SHOWN_BYTES = 24
 OVERLOADED = "etcdserver: too many requests", "etcdserver: mvcc: database space exceeded", "raft proposal dropped"
 """However long these errors last, they are about the state of the store."""
 REPETITIONS = 3
@@ -78,30 +75,6 @@ class FailedAt(Failed):
     @property
     def is_transient(self) -> bool:
         return super().is_transient and not self._is_refused
-
-
-class Entry(NamedTuple):
-    """A stored object. The name is its key without the prefix, and the revision is its resourceVersion."""
-
-    name: str
-    value: bytes
-    revision: int
-
-    def __str__(self) -> str:
-        return f"{self.name}={show_value(self.value)} at revision {self.revision}"
-
-
-class Change(NamedTuple):
-    """A write, or its event. A deletion has no value."""
-
-    type: str
-    name: str
-    value: bytes
-    revision: int
-
-    def __str__(self) -> str:
-        value = "" if self.type == DELETED else f"={show_value(self.value)}"
-        return f"{self.type} {self.name}{value} at revision {self.revision}"
 
 
 class Page(NamedTuple):
@@ -151,6 +124,7 @@ class Probe:
         """All names that may exist, also by a write that was not acknowledged."""
         self._changes: list[Change] = []
         self._revisions: dict[str, int] = {}
+        self._watched_from = 0
         self._is_interrupted = False
         self._is_concurrent = False
         self._writes = count()
@@ -211,6 +185,11 @@ class Probe:
         response = self.call(etcd.RangeRequest(key, end, **options))
         return Page([*map(self.decode_entry, response.kvs)], get_revision(response), response.count, response.more)
 
+    def read_start(self, name: str = COLLECTION) -> int:
+        """Return the revision from which an informer would watch after a list. No write may be in flight."""
+        self._watched_from = self.read(name).revision + 1
+        return self._watched_from
+
     def try_put(self, name: str, value: bytes, expected: int | None, lease: int = 0) -> etcd.TxnResponse:
         """Update a key if it has the expected revision, and read it otherwise. With None, create it and read nothing."""
         self.names.add(name)
@@ -229,7 +208,7 @@ class Probe:
         if not response.succeeded:
             raise Violated(f"the write of {name} failed, although nothing else has changed that key")
         revision = self._revisions[name] = get_revision(response)
-        self._changes.append(Change(ADDED if expected is None else MODIFIED, name, value, revision))
+        self._remember(Change(ADDED if expected is None else MODIFIED, name, value, revision))
         return revision
 
     def delete(self, name: str) -> int:
@@ -238,7 +217,7 @@ class Probe:
         if not response.succeeded:
             raise Violated(f"the deletion of {name} failed, although nothing else has changed that key")
         revision = get_revision(response)
-        self._changes.append(Change(DELETED, name, b"", revision))
+        self._remember(Change(DELETED, name, b"", revision))
         return revision
 
     def list_changes(self, name: str = COLLECTION, start: int = 0) -> list[Change]:
@@ -251,43 +230,41 @@ class Probe:
         last = {change.name: change for change in self.list_changes(name) if not revision or change.revision <= revision}
         return sorted(Entry(change.name, change.value, change.revision) for change in last.values() if change.type != DELETED)
 
-    def require(self, is_met: object, problem: str, code: str = "") -> None:
-        """Raise Violated unless a condition is met, or the check `goes_on`. By default, the `problem` is also the code."""
+    def require(self, is_met: object, problem: str, code: str = "", *, detail: str = "") -> None:
+        """Raise Violated unless a condition is met, or the check `goes_on`.
+
+        The `code` names the comparison, and is the `problem` by default. The `detail` tells its ways to fail apart.
+        """
         if self.goes_on:
-            code = _generalize(code or problem)
+            code = generalize(code or problem)
             self.compared.add(code)
             if not is_met:
-                self.differences.append(Violated(problem, code))
+                self.differences.append(Violated(problem, f"{code} [{detail}]" if detail else code))
         elif not is_met:
             raise Violated(problem, code)
 
-    def expect(self, what: str, expected: object, got: object) -> None:
+    def expect(self, what: str, expected: object, got: object, *, detail: str = "") -> None:
         """Require that two values are equal."""
-        self.require(expected == got, f"{what}: expected {expected}, got {got}", what)
+        if type(expected) is int and type(got) is int:
+            detail = f"{'too high' if got > expected else 'too low'} {detail}".strip()
+        self.require(expected == got, f"{what}: expected {expected}, got {got}", what, detail=detail)
 
-    def expect_same(self, what: str, expected: Sequence[object], got: Sequence[object], *, when: str = "") -> None:
-        """Require that two sequences are equal. The message has their first difference, and `when` it was seen."""
+    def expect_same(
+        self, what: str, expected: Sequence[object], got: Sequence[object], *, when: str = "", case: str = ""
+    ) -> None:
+        """Require that two sequences are equal. A message says `when` they were not, and a key in which `case`."""
+        if self.goes_on and expected != got:
+            for name, description in list_differences(expected, got, self.names):
+                self.require(False, f"{what}{when}: {description}", what, detail=f"{case}: {name}" if case else name)
+            return
         for one, other in zip_longest(expected, got, fillvalue="nothing"):
             if one != other:
-                self.require(False, f"{what}{when}: expected {one}, got {other}", f"{what}: {_describe_change(expected, got)}")
-                return
+                raise Violated(f"{what}{when}: expected {one}, got {other}", what)
         self.require(True, what)
 
     def expect_state(self, when: str, name: str = COLLECTION, revision: int = 0) -> None:
         """Read a collection or a key, and compare it with the acknowledged writes."""
         self.expect_same(f"read of {name} {when}", self.compute_state(name, revision), self.read(name, revision=revision).entries)
-
-    def read_pages(self, limit: int, revision: int = 0) -> Iterator[Page]:
-        """List the collection in pages, all at the revision of the first one."""
-        after = ""
-        for _ in range(len(self.names) + 1):
-            page = self.read(after=after, limit=limit, revision=revision)
-            yield page
-            if not (page.has_more and page.entries):
-                return
-            after = page.entries[-1].name
-            revision = revision or page.revision
-        raise Violated(f"the pages of {len(self.names)} keys do not end: the page after {after} announces more")
 
     def run_clients[T](self, client: Callable[[int], T]) -> list[T]:
         """Call a function concurrently with the number of each client, and return the results. A signal stops all of them."""
@@ -296,6 +273,11 @@ class Probe:
             return run_together([partial(client, number) for number in range(CLIENTS)], [self])
         finally:
             self._is_concurrent = False
+
+    def _remember(self, change: Change) -> None:
+        if change.revision < self._watched_from:
+            raise Undecided(f"a list has reported a revision that is not below that of a later write, so a watch skips {change}")
+        self._changes.append(change)
 
     def _call_at(self, member: Endpoint, request: Any) -> Any:
         try:
@@ -363,28 +345,8 @@ def _contains(collection_or_name: str, name: str) -> bool:
     return name.startswith(collection_or_name) if collection_or_name.endswith("/") else name == collection_or_name
 
 
-def _generalize(text: str) -> str:
-    """Return a text without what differs between runs: numbers, the names and values of keys, and the names of collections."""
-    text = re.sub(r"\w+/\S*[^\s/,:]", "KEY", text)
-    text = re.sub(r"\w+/", "COLLECTION", text)
-    return re.sub(r"\d+([.,]\d+)*", "N", text)
-
-
-def _describe_change(expected: Sequence[object], got: Sequence[object]) -> str:
-    is_lacking = not {*expected} <= {*got}
-    if not {*got} <= {*expected}:
-        return "wrong" if is_lacking else "surplus"
-    return "missing" if is_lacking else "out of order or repeated"
-
-
 def get_revision(response: Any) -> int:
     """Return the revision in the header of a response."""
     if response.header is None or response.header.revision < 1:
         raise Violated(f"a {type(response).__name__} has no revision in its header")
     return int(response.header.revision)
-
-
-def show_value(value: bytes) -> str:
-    """Return a value for a message."""
-    shown = repr(value[:SHOWN_BYTES])[1:]
-    return shown if len(value) <= SHOWN_BYTES else f"{shown}... ({len(value):,} bytes)"

@@ -10,6 +10,8 @@ is `ignored`.
 """
 
 import time
+from collections.abc import Sequence
+from contextlib import ExitStack
 from random import Random
 from statistics import median
 
@@ -59,13 +61,14 @@ def check_progress_requested(probe: Probe) -> None:
         idle = pods.stream.create("empty/")
         for name in ("pods/a", "nodes/a", "nodes/a"):
             revision = probe.put(name)
-            started = time.monotonic()
+            notified = _wait_for_revision((pods, idle), revision)
             for watch in (pods, idle):
                 problem = f"{watch} got no notification of revision {revision} within {probe.timeout_s:g} s of requests"
-                probe.require(_wait_for_revision(watch, revision), problem)
-            delays_s.append(time.monotonic() - started)
+                probe.require(watch in notified, problem, detail=f"{watch.case} after a write of {name}")
+            if notified:
+                delays_s.append(max(notified.values()))
     # Periodic notifications must not pass for responses. The median allows for one of them by chance, and for one stall.
-    delay_s = median(delays_s)
+    delay_s = median(delays_s or [0])
     problem = f"requested progress notifications take {delay_s:.1f} s, but Kubernetes waits only {BLOCK_S:g} s"
     probe.require(delay_s <= BLOCK_S, problem)
 
@@ -96,15 +99,16 @@ def check_progress_after_large_event(probe: Probe) -> None:
     """A request while a large event is on its way, or just after it, gets a revision and does not stall the watch (kine#568)."""
     _require_requests(probe)
     random = Random(0)
-    with open_watch(probe) as watch:
+    with ExitStack() as streams:
+        watch = streams.enter_context(open_watch(probe))
         for size in LARGE_EVENTS:
             probe.attempts += 1
             probe.put("pods/a", random.randbytes(size))
             watch.stream.request_progress()
-            watch.expect_changes()
+            has_arrived = watch.expect_changes("with a large event")
             watch.stream.request_progress()
             revision = probe.put("nodes/a")
-            is_notified = _wait_for_revision(watch, revision)
+            is_notified = bool(_wait_for_revision([watch], revision))
             # etcd's client would resume from there.
             probe.require(
                 not watch.has_empty_progress, f"after a value of {size:,} bytes, {watch} got a notification of revision 0"
@@ -112,6 +116,9 @@ def check_progress_after_large_event(probe: Probe) -> None:
             probe.require(
                 is_notified, f"after a value of {size:,} bytes, {watch} got no notification within {probe.timeout_s:g} s"
             )
+            if not (has_arrived and is_notified):  # A watch that has stalled would show nothing more.
+                watch.expect_progress_in_order()
+                watch = streams.enter_context(open_watch(probe))
         _expect_order(probe, watch)
 
 
@@ -146,14 +153,27 @@ def _explain_no_requests(probe: Probe) -> str:
     return "" if is_progress_requested(version) else f"Kubernetes requests no progress of version {version!r}"
 
 
-def _wait_for_revision(watch: Watch, revision: int) -> bool:
-    return watch.stream.wait(lambda: watch.progress >= revision, requests_progress=True)
+def _wait_for_revision(watches: Sequence[Watch], revision: int) -> dict[Watch, float]:
+    """Request progress on the stream of some watches. Returns the seconds after which each has learned of a revision."""
+    started = time.monotonic()
+    delays_s: dict[Watch, float] = {}
+    for watch in watches:
+        watch.last_progress = 0  # An earlier notification that was ahead is no response.
+
+    def have_all_learned() -> bool:
+        for watch in watches:
+            if watch.last_progress >= revision:
+                delays_s.setdefault(watch, time.monotonic() - started)
+        return len(delays_s) == len(watches)
+
+    watches[0].stream.wait(have_all_learned, requests_progress=True)
+    return delays_s
 
 
 def _expect_order(probe: Probe, watch: Watch) -> None:
-    is_notified = _wait_for_revision(watch, probe.put("nodes/a"))
+    _wait_for_revision([watch], probe.put("nodes/a"))
     probe.put("pods/last")  # A notification may also be ahead of the store itself.
     watch.expect_changes()
     watch.expect_progress_in_order()
-    if not (is_notified or watch.progress):
+    if not watch.progress:
         raise Undecided(f"{watch} got no progress notification")

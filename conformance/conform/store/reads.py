@@ -5,7 +5,8 @@ SQL can get wrong: the bounds of a prefix, the byte order of unusual names, pagi
 past or future revisions. needs.py lists the checks.
 """
 
-from kubeproof.conformance.conform.store.probe import COLLECTION, FUTURE, Probe, Verification
+from kubeproof.conformance.conform.store.differences import Entry, generalize
+from kubeproof.conformance.conform.store.probe import COLLECTION, FUTURE, Page, Probe, Verification
 from kubeproof.conformance.record.etcd.client import Failed
 
 NEIGHBOURS = ("pods", "pods-x/a", "pods.x/a", "pods0", "podsx/a", "podr/a")
@@ -44,19 +45,18 @@ def check_key_names(probe: Probe) -> None:
         probe.put(COLLECTION + name)
     for name in UNUSUAL_NAMES:
         probe.expect_state("among similar names", COLLECTION + name)
-    listed = [entry for page in probe.read_pages(limit=1) for entry in page.entries]
-    probe.expect_same("pages of one key each", probe.compute_state(), listed)
+    first = probe.read(limit=1)
+    _expect_pages(probe, "pages of one key each", probe.compute_state(), first, limit=1, revision=first.revision)
 
 
 def check_pages(probe: Probe) -> None:
     """The pages of a list contain the state at the revision of the first one, whatever is written between them."""
     _fill(probe)
     expected = probe.compute_state()
-    pages = probe.read_pages(limit=2)
-    first = next(pages)
+    first = probe.read(limit=2)
     _change(probe)
-    listed = [entry for page in (first, *pages) for entry in page.entries]
-    probe.expect_same(f"pages at revision {first.revision}, with writes after the first page", expected, listed)
+    what = f"pages at revision {first.revision}, with writes after the first page"
+    _expect_pages(probe, what, expected, first, limit=2, revision=first.revision)
 
 
 def span_pages(probe: Probe) -> Verification:
@@ -67,10 +67,26 @@ def span_pages(probe: Probe) -> Verification:
     _change(probe)
 
     def verify() -> None:
-        listed = [entry for page in probe.read_pages(limit=2, revision=revision) for entry in page.entries]
-        probe.expect_same(f"pages at revision {revision}", expected, listed)
+        first = probe.read(limit=2, revision=revision)
+        _expect_pages(probe, f"pages at revision {revision}", expected, first, limit=2, revision=revision)
 
     return verify
+
+
+def _expect_pages(probe: Probe, what: str, rest: list[Entry], page: Page, *, limit: int, revision: int) -> None:
+    """Compare a list from its first page on. The expected entries say where the next page starts, and whether there is one."""
+    while rest:
+        # Kubernetes copes with a page of any size, unless a short one ends the list.
+        size = len(page.entries) if page.has_more and page.entries else max(limit, len(page.entries))
+        expected, rest = rest[:size], rest[size:]
+        probe.expect_same(what, expected, page.entries)
+        last = expected[-1].name
+        problem = f"{what}: the page up to {last} does not set `more`, although further keys follow"
+        probe.require(page.has_more or not rest, problem, what, detail="more is not set")
+        if not (rest or page.has_more):
+            return
+        page = probe.read(after=last, limit=limit, revision=revision)
+    probe.expect_same(what, [], page.entries, case="after the last key")
 
 
 def check_counts(probe: Probe) -> None:
@@ -82,7 +98,8 @@ def check_counts(probe: Probe) -> None:
         for skipped, after in enumerate(("", *names)):
             for limit in (0, 1, 2):
                 what = f"count of a list (after: {after or 'none'}, limit: {limit}, revision: {revision or 'latest'})"
-                probe.expect(what, len(names) - skipped, probe.read(after=after, limit=limit, revision=revision).total)
+                total = probe.read(after=after, limit=limit, revision=revision).total
+                probe.expect(what, len(names) - skipped, total, detail="with a limit" if limit else "without a limit")
     probe.expect("count of a list with count_only", len(probe.compute_state()), probe.read(count_only=True).total)
 
 
@@ -124,8 +141,9 @@ def check_future_reads(probe: Probe) -> None:
             if failure.is_transient:
                 raise
             error = str(failure)
-        probe.require(error is not None, f"{what}: expected an error, got a response")
-        probe.expect(f"error of the {what}", FUTURE, error or FUTURE)
+        probe.require(error is not None, f"{what}: expected an error, got a response", detail=name)
+        if error is not None:
+            probe.expect(f"error of the {what}", FUTURE, error, detail=generalize(error))
 
 
 def _fill(probe: Probe) -> int:

@@ -9,13 +9,10 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
+from kubeproof.conformance.conform.store.differences import ADDED, DELETED, MODIFIED, Change, show_name, show_value
 from kubeproof.conformance.conform.store.probe import (
-    ADDED,
     COLLECTION,
     COMPACTED,
-    DELETED,
-    MODIFIED,
-    Change,
     Probe,
     Undecided,
     Violated,
@@ -47,7 +44,7 @@ class WatchStream:
 
     def create(self, name: str = COLLECTION, start: int = 0) -> Watch:
         """Watch a collection or a key from a revision on; by default after that of a list, as an informer does."""
-        watch = Watch(self, name, start or self.probe.read(name).revision + 1)
+        watch = Watch(self, name, start or self.probe.read_start(name), is_resumed=bool(start))
         self.request(watch)
         if not self.wait(lambda: self._creating is None):
             raise Undecided(f"{watch} was not confirmed within {self.probe.timeout_s:g} s (--timeout)")
@@ -98,10 +95,12 @@ class WatchStream:
 class Watch:
     """What one watch has delivered."""
 
-    def __init__(self, stream: WatchStream, name: str, start: int) -> None:
+    def __init__(self, stream: WatchStream, name: str, start: int, *, is_resumed: bool) -> None:
         self.stream = stream
         self.name = name
         self.start = start
+        self.case = f"{'resumed' if is_resumed else 'live'} watch of {name}"
+        """What tells its differences from those of the other watches of a check."""
         self.id = etcd.INVALID_WATCH_ID
         self.may_end = False
         """Whether the store may cancel it. Then `has_ended` says so, instead of an exception."""
@@ -111,6 +110,8 @@ class Watch:
         """One for each change."""
         self.progress = 0
         """The highest revision of a progress notification."""
+        self.last_progress = 0
+        """The revision of the last one."""
         self.has_empty_progress = False
         """Whether a notification has had no revision."""
         self.overtaken: list[tuple[Change, int]] = []
@@ -133,6 +134,7 @@ class Watch:
         if not (response.events or response.created):
             revision = response.header.revision if response.header else 0
             self.progress = max(self.progress, revision)
+            self.last_progress = revision
             self.has_empty_progress |= not revision
         for event in response.events:
             change = self._decode(event)
@@ -141,34 +143,50 @@ class Watch:
             if change.revision <= self.progress:
                 self.overtaken.append((change, self.progress))
 
-    def expect_changes(self, *, is_patient: bool = True) -> bool:
+    def expect_changes(self, situation: str = "", *, is_patient: bool = True) -> bool:
         """Wait for the events of all acknowledged writes, compare them, and return whether they have arrived in time.
 
-        A watch that has ended may lack the last ones.
+        A watch that has ended may lack the last ones. The `situation` is a part of the key of a difference.
         """
         probe = self.stream.probe
         expected = probe.list_changes(self.name, self.start)
         has_arrived = False
         while is_patient:
             received = len(self.changes)
-            has_arrived = self.stream.wait(lambda: self.has_ended or self._has_reached(expected[-1].revision))
+            has_arrived = self.stream.wait(lambda: self.has_ended or self._has_reached_end(expected))
             is_catching_up = received < len(self.changes) < len(expected)  # A long backlog may take more than one timeout.
             if has_arrived or not is_catching_up:
                 break
         if self.has_ended:
-            del expected[len(self.changes) :]
+            reached = max((change.revision for change in self.changes), default=0)
+            expected = [change for change in expected if change.revision <= reached]
         when = "" if has_arrived else f" within {probe.timeout_s:g} s"
-        probe.expect_same(f"event of {self}", expected, self.changes, when=when)
+        probe.expect_same(f"event of {self}", expected, self.changes, when=when, case=f"{self.case} {situation}".strip())
         return has_arrived
+
+    def expect_previous_value(self, write: Change, expected: bytes, got: bytes | None) -> None:
+        """Compare the previous value in the event of a write."""
+        what = f"previous value in the event {write}"
+        detail = f"{self.case}: {'another one' if got else 'none'}"
+        problem = f"{what}: expected {show_value(expected)}, got {'none' if got is None else show_value(got)}"
+        self.stream.probe.require(got == expected, problem, what, detail=detail)
 
     def expect_progress_in_order(self) -> None:
         """Require that no progress notification was ahead of an event."""
         for change, progress in self.overtaken:
             problem = f"{self} notified progress to revision {progress}, and then delivered {change}"
-            self.stream.probe.require(False, problem, "progress is ahead of an event")
+            self.stream.probe.require(
+                False, problem, "progress is ahead of an event", detail=f"{self.case}: {show_name(change.name)}"
+            )
 
-    def _has_reached(self, revision: int) -> bool:
-        return bool(self.changes) and self.changes[-1].revision >= revision
+    def _has_reached_end(self, expected: list[Change]) -> bool:
+        """Whether the last event has come. Neither a wrong revision nor a surplus event may end the wait alone."""
+        if not self.changes:
+            return False
+        last, final = self.changes[-1], expected[-1]
+        if (last.name, last.value) == (final.name, final.value) and final.type != DELETED:
+            return True
+        return last == final or (last.revision >= final.revision and len({*self.changes}) >= len(expected))
 
     def _decode(self, event: Event) -> Change:
         name, value, revision = self.stream.probe.decode_entry(event.kv)

@@ -9,7 +9,8 @@ from collections.abc import Callable
 from functools import partial
 from random import Random
 
-from kubeproof.conformance.conform.store.probe import Entry, Probe, Verification, Violated, get_revision
+from kubeproof.conformance.conform.store.differences import Entry
+from kubeproof.conformance.conform.store.probe import Probe, Verification, Violated, get_revision
 from kubeproof.conformance.conform.store.watch import open_watch
 from kubeproof.impl.store.requests import RangeResponse, TxnResponse
 
@@ -91,11 +92,14 @@ def decode_conflict(probe: Probe, response: TxnResponse) -> list[Entry]:
 
 def check_revisions(probe: Probe) -> None:
     """Each write gets a higher revision, and each later read has at least that one, also if it finds nothing."""
-    latest = probe.read().revision
+    written, latest = 0, probe.read().revision
     for write, name in ((probe.put, NAME), (probe.put, "nodes/a"), (probe.put, NAME), (probe.delete, NAME), (probe.put, NAME)):
         revision = write(name)
-        probe.require(revision > latest, f"write of {name}: expected a revision above {latest}, got {revision}")
-        latest = _expect_revision(probe, revision)
+        detail = (
+            f"{probe.list_changes(name, revision)[-1].type} is not above the last {'read' if revision > written else 'write'}"
+        )
+        probe.require(revision > latest, f"write of {name}: expected a revision above {latest}, got {revision}", detail=detail)
+        written, latest = revision, _expect_revision(probe, revision)
 
 
 def span_revisions(probe: Probe) -> Verification:
@@ -104,12 +108,19 @@ def span_revisions(probe: Probe) -> Verification:
     return partial(_expect_revision, probe, probe.delete(NAME))
 
 
-def _expect_revision(probe: Probe, latest: int) -> int:
+def _expect_revision(probe: Probe, written: int) -> int:
     """Return the revision of the last read. Those without a result come first: in kine, any other one refreshes a server."""
+    latest = written
     for read in ("pods/absent", "empty/", NAME, "pods/"):
         revision = probe.read(read).revision
         problem = f"read of {read}: expected at least revision {latest} in the header, got {revision}"
-        probe.require(revision >= latest, problem, "behind_another_member" if len(probe.members) > 1 else "")
+        is_empty, is_stale = not probe.compute_state(read), revision < written
+        if is_empty and len(probe.members) > 1:
+            probe.require(not is_stale, problem, "behind_another_member")
+            if is_stale:
+                continue
+        detail = f"{'an empty' if is_empty else 'a'} result is behind the last {'write' if is_stale else 'read'}"
+        probe.require(revision >= latest, problem, detail=detail)
         latest = max(latest, revision)
     return latest
 

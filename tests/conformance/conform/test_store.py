@@ -16,6 +16,7 @@ from click.testing import CliRunner
 from kubeproof.conformance.commands.conform.store.cli import store
 from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.conform.store import compaction, concurrency, events, probe, progress, result, watch
+from kubeproof.conformance.conform.store.differences import ADDED, DELETED, MODIFIED, Change, Entry, list_differences
 from kubeproof.conformance.conform.store.needs import COMPACTION_NEEDS, EXTRAS, NEEDS
 from kubeproof.conformance.record.etcd import endpoint
 from kubeproof.conformance.record.etcd.client import DEADLINE_EXCEEDED, PERMISSION_DENIED, Client, Failed
@@ -29,16 +30,21 @@ from kubeproof.conformance.systems.etcd.recording import UNKNOWN_OUTCOMES
 from kubeproof.impl.etcd.requests import StatusRequest
 from kubeproof.impl.release import parse_version
 from kubeproof.impl.store import requests as etcd
+from kubeproof.impl.store.records import EventType
 from tests.conformance.conform.store_faults import (
     FAULTS,
     UNKNOWN,
     CountOfPage,
     CreationOverwrites,
+    DeletionWithoutPrevious,
+    LeaseIgnored,
     Minimal,
     OldVersion,
+    PagesAtLatest,
     ProgressAhead,
     Proxy,
     SlowReaderSkipped,
+    UpdateAsCreation,
 )
 from tests.conformance.serve.server import PROGRAM
 from tests.conformance.serve.test_etcd_tls import client_certificate
@@ -350,6 +356,102 @@ def test_a_check_goes_on_behind_an_accepted_difference(check):
     for only, tested in (("counts", {*keys}), ("create", set())):
         with accept_keys([*keys, f"{keys[0]} after a fault"]) as acceptance:
             assert (check(Proxy, only).verdict, acceptance.tested) == ("holds", tested)
+
+
+class NeverMore(Proxy):
+    def range(self, request):
+        return super().range(request)._replace(more=False)
+
+
+class UpdateWithoutPrevious(Proxy):
+    def event(self, event):
+        event = super().event(event)
+        return event if event.type == EventType.DELETE else event._replace(prev_kv=None)
+
+
+class FirstEventLost(Proxy):
+    def event(self, event):
+        return None if event.kv.value == b"v1" else super().event(event)
+
+
+class CountWithoutLimitIsZero(Proxy):
+    def range(self, request):
+        response = super().range(request)
+        return response if request.limit or request.count_only else response._replace(count=0)
+
+
+@pytest.mark.parametrize(
+    ("row", "accepted", "other"),
+    [
+        ("pages", NeverMore, PagesAtLatest),
+        ("counts", CountsOnlyPages, CountWithoutLimitIsZero),
+        ("watch_events", UpdateAsCreation, FirstEventLost),
+        ("watch_previous_values", UpdateAsCreation, UpdateWithoutPrevious),
+        ("watch_previous_values", DeletionWithoutPrevious, UpdateWithoutPrevious),
+    ],
+)
+def test_an_accepted_mistake_hides_no_other_one_of_its_check(check, row, accepted, other):
+    with accept_keys(()) as acceptance:
+        assert check(accepted, row).verdict == "violated"
+    both = (accepted, other) if accepted is NeverMore else (other, accepted)  # The first one calls the second.
+    with accept_keys([*acceptance.found]):
+        assert check(accepted, row).verdict == "holds"
+        assert check(type("Both", both, {}), row).verdict == "violated"
+
+
+def test_a_stored_key_without_a_detail_is_replaced_by_one_that_names_the_cause(check):
+    comparison = "pages: pages at revision N, with writes after the first page"
+    with accept_keys([f"{comparison}: missing"]) as acceptance:
+        assert check(NeverMore, "pages").verdict == "violated"
+    assert acceptance.too_wide == {f"{comparison}: missing": [f"{comparison} [more is not set]"]}
+
+
+@pytest.mark.parametrize("size", [1, 3])
+def test_pages_may_have_another_size_than_the_limit(check, size):
+    class OwnSize(Proxy):
+        def range(self, request):
+            return self.forward(request._replace(limit=size) if request.limit else request)
+
+    assert check(OwnSize, "pages").verdict == "holds"
+
+
+class ClaimFails(Proxy):
+    def txn(self, request):
+        return self.forward(request._replace(compare=(request.compare[0]._replace(version=9),)))
+
+
+@pytest.mark.parametrize(
+    ("row", "fault"), [("compaction_key", ClaimFails), ("lease_expiry", LeaseIgnored), ("lease_replaced", LeaseIgnored)]
+)
+def test_what_an_accepted_difference_keeps_from_being_checked_is_unknown(check, monkeypatch, row, fault):
+    wait = watch.WatchStream.wait  # Only the wait for an expiry has extra time.
+    monkeypatch.setattr(watch.WatchStream, "wait", lambda stream, is_done, extra_s=0: not extra_s and wait(stream, is_done))
+    with accept_keys(()) as acceptance:
+        assert check(fault, row).verdict == "violated"
+    with accept_keys([*acceptance.found]):
+        assert check(fault, row).verdict == "unknown"
+
+
+def test_a_watch_that_would_skip_a_write_is_unknown(check):
+    class ListsAhead(Proxy):
+        def range(self, request):
+            response = self.forward(request)
+            return response._replace(header=etcd.ResponseHeader(response.header.revision + 1))
+
+    assert check(ListsAhead, "watch_events").verdict == "unknown"
+
+
+def test_different_mistakes_in_a_sequence_have_different_names():
+    a, b, c = Change(ADDED, "a", b"1", 1), Change(MODIFIED, "a", b"2", 2), Change(DELETED, "a", b"", 3)
+    changed = [b._replace(**{field: value}) for field, value in (("type", ADDED), ("value", b"x"), ("revision", 9))]
+    events = [[], [b, c], [a, c], [a, b], [a, b, b, c], [b, a, c], [a, b, c, a._replace(name="z")], *([a, x, c] for x in changed)]
+    entry = Entry("a", b"1", 2)
+    lists = [[], [entry, entry._replace(name="z")], [Entry("a", b"0", 1)], [Entry("a", b"2", 3)], [Entry("a", b"0", 2)]]
+    for expected, wrong in (([a, b, c], events), ([entry], lists)):
+        assert not [*list_differences(expected, expected, "az")]
+        names = [{name for name, _ in list_differences(expected, got, "az")} for got in wrong]
+        assert all(names)
+        assert len(set().union(*names)) == sum(map(len, names))
 
 
 def test_a_violation_that_ends_its_check_cannot_be_accepted(check):

@@ -41,14 +41,15 @@ PROXIES = {
     "progress_requested": store_faults.OldVersion,
 }
 """A proxy that passes requests on comes before the others with the same method."""
+PAGING = {"more": test_store.NeverMore, "revision": store_faults.PagesAtLatest}
 
 
 def serve_store(_, servers):
     return servers.enter_context(test_store.serving())
 
 
-def plant_store(url, names, only=PROXIES):
-    proxy = type("Planted", (*(own for name, own in PROXIES.items() if name in names), store_faults.Proxy), {})
+def plant_store(url, names, only=PROXIES, proxies=PROXIES):
+    proxy = type("Planted", (*(own for name, own in proxies.items() if name in names), store_faults.Proxy), {})
 
     def prepare(_, servers):
         patch = open_patch(servers)
@@ -202,6 +203,9 @@ EXCUSES = {
         ("conform/store/campaign.py: _add_check _add", "conform/store/result.py: _combine"),
         draws=2,
         serve=serve_store,
+    ),
+    "conform store --accepted: pages": Excusing(
+        partial(plant_store, only=["pages"], proxies=PAGING), ["more"], PAGING, ACCEPTED, draws=1, serve=serve_store
     ),
     "conform store: an older release": Excusing(
         plant_store,
