@@ -23,7 +23,8 @@ from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.results.decision import Account
 from kubeproof.conformance.run.results.gaps import Gap, GapKind
 from kubeproof.conformance.run.results.result import InvalidInput
-from kubeproof.conformance.systems.election.trace.causes import NO_DEADLINE
+from kubeproof.conformance.run.settings.acceptance import get_accepted_keys
+from kubeproof.conformance.systems.election.trace.causes import CAUSES, NO_DEADLINE
 from kubeproof.conformance.systems.election.trace.checking import check_trace
 from kubeproof.conformance.systems.election.trace.events import ADMIN, HARNESS, Options, Pings, Timers, Trace
 
@@ -188,7 +189,7 @@ class Campaign:
             self._pings = asyncio.ensure_future(self._machine.observe_pings())
             for other in scripts.SURVEYS:
                 tries_marker = self.plan.names_stop and other.name == scripts.RELEASE
-                if tries_marker or any(map(self._is_selected, list_possible_names(other.name))):
+                if tries_marker or _is_control(other) or any(map(self._is_selected, list_possible_names(other.name))):
                     self._queue.append(other)
             tests += [test for test in scripts.TESTS if test is not scripts.DELETION or not self.plan.existing]
         for test in tests:
@@ -227,6 +228,13 @@ class Campaign:
         if self._pings and not (self._pings.done() and self._pings.result() is None):
             for name in self._list_suspects():
                 del self.tests[name]
+
+
+def _is_control(survey: Test) -> bool:
+    """Whether a survey is needed to tell an accepted mistake with unusual records from the same mistake with all records."""
+    words = {word for key in get_accepted_keys() for word in key.split()}
+    has_special = any(cause.is_special and cause.id in words for cause in CAUSES.values())
+    return has_special and survey.name in (scripts.FOLLOW, scripts.TAKEOVER)
 
 
 def _require_driver(trace: Trace, markers: Markers) -> None:

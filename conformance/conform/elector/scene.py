@@ -7,6 +7,7 @@ from functools import partial
 from kubeproof.conformance.conform.elector.driver import Driver, Launch, Markers
 from kubeproof.conformance.conform.elector.rival import Rival
 from kubeproof.conformance.conform.elector.testbed import Testbed, Unfinished
+from kubeproof.conformance.run.settings.acceptance import is_accepting
 from kubeproof.conformance.systems.election.trace.events import WITHOUT_FAULT, Fault
 from kubeproof.conformance.systems.election.trace.progress import EXITS_MAX, compute_patience_s
 
@@ -106,6 +107,9 @@ class Scene:
     async def recover(self) -> None:
         """End the faults and the rivals, and wait until the first driver is leader, unless it exits or is shut down."""
         driver = self.driver
+        if driver.leads and is_accepting():  # If that is accepted, the rest of the test must still show other mistakes.
+            driver.heal()
+            await self.wait_for_renewal()
         if driver.leads:
             return
         driver.heal()

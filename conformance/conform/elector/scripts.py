@@ -134,7 +134,8 @@ async def _cut_off(fault: Fault, scene: Scene, *, only_writes: bool = False) -> 
     await scene.lead()
     scene.driver.cut_off(fault, only_writes=only_writes)
     if only_writes:  # A leader that stops only when it reads of a successor would be late by too little to be certain.
-        await asyncio.sleep(OVERTIME * scene.timers.lease / 2)
+        missing_s = max(scene.timers.lease - scene.testbed.duration_ms / 1000, 0)  # A short record would hasten the successor.
+        await asyncio.sleep(missing_s + OVERTIME * scene.timers.lease / 2)
     scene.start_rival()
     await scene.wait_for_renewal()
     await scene.recover()

@@ -3,6 +3,8 @@
 The specification has decided that something is wrong. A cause only says why, from what the candidate had requested and read.
 """
 
+from collections.abc import Sequence
+from math import inf
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.election.trace.changes import Effect, list_changes
@@ -173,27 +175,38 @@ def explain_write(trace: Trace, rejection: Rejection) -> Cause:
     return STEALS
 
 
-def explain_overrun(trace: Trace, rejection: Rejection, overrun: Overrun) -> Cause:
-    """Return why a candidate has acted as leader for longer than was allowed."""
-    if rejection.guard == EARLY_RELEASE:
-        return RELEASES_EARLY
-    if rejection.write and rejection.write.duration_ms < 1000 * trace.options.timers.lease:
-        return SHORT_DURATION
-    if rejection.write is None or (rejection.guard != LATE_STOP and not overrun.hazard):
-        return UNCONDITIONAL if _follows_blind_write(trace, rejection) else UNEARNED_START
-    if list_pending(trace, rejection.actor, overrun.allowed_ms):
-        return NO_DEADLINE
-    if _is_idle(trace, rejection.actor, overrun.end_ms):
-        return STOPS_RENEWING
-    attempts = [
-        exchange
-        for exchange in trace.list_exchanges(rejection.actor)
-        if rejection.write.time_ms < exchange.request.time_ms <= overrun.allowed_ms
-    ]
-    next_second_ms = rejection.write.time_ms + 1000  # With times in whole seconds, an earlier renewal rightly changes nothing.
-    if any(_has_changed_nothing(attempt) for attempt in attempts if attempt.request.time_ms > next_second_ms):
-        return CHANGES_NOTHING
-    return NO_DEADLINE if any(exchange.has_failed for exchange in attempts) else IGNORES_LOSS
+def explain_overrun(trace: Trace, rejection: Rejection, overrun: Overrun) -> tuple[Cause, float]:
+    """Return why a candidate has acted as leader for longer than was allowed, and when it may last have felt entitled to.
+
+    The cause explains no more than one lease duration from that time on.
+    """
+    write = rejection.write
+    if write and rejection.guard == EARLY_RELEASE:
+        return RELEASES_EARLY, write.time_ms
+    if write and write.duration_ms < 1000 * trace.options.timers.lease:
+        return SHORT_DURATION, write.time_ms
+    if write is None or (rejection.guard != LATE_STOP and not overrun.hazard):
+        return UNCONDITIONAL if _follows_blind_write(trace, rejection) else UNEARNED_START, rejection.time_ms
+    exchanges = trace.list_exchanges(rejection.actor)
+    attempts = [exchange for exchange in exchanges if write.time_ms < exchange.request.time_ms <= overrun.allowed_ms]
+    later = [exchange for exchange in exchanges if overrun.allowed_ms < exchange.request.time_ms < overrun.end_ms]
+    next_second_ms = write.time_ms + 1000  # With times in whole seconds, an earlier renewal rightly changes nothing.
+    renewals_ms = [attempt.request.time_ms for attempt in attempts if _has_changed_nothing(attempt)]
+    if renewals_ms and renewals_ms[-1] > next_second_ms:
+        return CHANGES_NOTHING, renewals_ms[-1]
+    pending = list_pending(trace, rejection.actor, overrun.allowed_ms)
+    if not pending and not later and _is_idle(trace, rejection.actor, overrun.end_ms):
+        return STOPS_RENEWING, inf
+    if pending or any(attempt.has_failed for attempt in attempts):
+        return NO_DEADLINE, _find_end_of_failures(trace, [*pending, *later])
+    return IGNORES_LOSS, later[-1].request.time_ms if later else inf
+
+
+def _find_end_of_failures(trace: Trace, exchanges: Sequence[Exchange]) -> float:
+    """Return when the first of these requests has succeeded, or else when the last one has ended."""
+    ends_ms = [(exchange.ending or trace.events[-1]).time_ms for exchange in exchanges]
+    successes_ms = [end_ms for exchange, end_ms in zip(exchanges, ends_ms, strict=True) if not exchange.has_failed]
+    return min(successes_ms, default=max(ends_ms, default=inf))
 
 
 def _has_changed_nothing(exchange: Exchange) -> bool:
@@ -225,12 +238,10 @@ def list_pending(trace: Trace, actor: str, time_ms: float) -> list[Exchange]:
 
 
 def _follows_blind_write(trace: Trace, rejection: Rejection) -> bool:
-    """Return whether the candidate has changed a record of another before, without having read it."""
-    return any(
-        change.effect is Effect.MODIFIES and change.write.actor == rejection.actor and not change.write.args.is_current
-        for index, change in list_changes(trace).items()
-        if index < rejection.position
-    )
+    """Return whether the candidate's previous write has changed a record of another, without having read it."""
+    changes = list_changes(trace).items()
+    own = [change for index, change in changes if index < rejection.position and change.write.actor == rejection.actor]
+    return bool(own) and own[-1].effect is Effect.MODIFIES and not own[-1].write.args.is_current
 
 
 def _is_idle(trace: Trace, actor: str, end_ms: int) -> bool:

@@ -19,7 +19,16 @@ from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.run.settings.acceptance import is_accepting, make_key, reject_wide_key
 from kubeproof.conformance.systems.election.trace import causes, hazards
 from kubeproof.conformance.systems.election.trace.changes import list_changes, list_releases
-from kubeproof.conformance.systems.election.trace.events import ADMIN, RIVAL, WITHOUT_FAULT, Trace, read_trace
+from kubeproof.conformance.systems.election.trace.events import (
+    ADMIN,
+    RIVAL,
+    WITHOUT_FAULT,
+    Arguments,
+    Event,
+    Record,
+    Trace,
+    read_trace,
+)
 from kubeproof.conformance.systems.election.trace.hazards import HAZARDS, Overrun, is_saved_by_pings, measure_overrun
 from kubeproof.conformance.systems.election.trace.progress import (
     EXITS_MAX,
@@ -206,17 +215,50 @@ def _check_write(trace: Trace, rejection: Rejection, account: Account) -> Span:
 
 
 def _check_work(trace: Trace, rejection: Rejection, account: Account) -> Span | None:
-    """Report work without a valid lock, and return its time, unless it is too short to be certain."""
+    """Report work without a valid lock, and return its time, unless it is too short to be certain.
+
+    Each cause gets the blame for a part of that time. The rest is checked as if the candidate had held the lock up to there.
+    """
     overrun = measure_overrun(trace, rejection)
     if rejection.guard not in (EARLY_RELEASE, UNWRITTEN_START) and overrun.end_ms - rejection.time_ms <= OUTPUT_MS:
         return None
     name = RELEASES_LAST if rejection.guard == EARLY_RELEASE else LEADER_HOLDS
-    cause = causes.explain_overrun(trace, rejection, overrun)
-    finding = _make_finding(trace, rejection, name, _describe_overrun(trace, rejection, overrun), cause)
+    message = _describe_overrun(trace, rejection, overrun)
     expiry = None
     if rejection.write and rejection.guard != EARLY_RELEASE:
         expiry = rejection.write.time_ms + rejection.write.duration_ms, rejection.actor
-    finding = finding._replace(step=trace.locate(overrun.end), evidence=build_timeline(trace, overrun.end_ms, expiry))
+    evidence = build_timeline(trace, overrun.end_ms, expiry)
+    parts = Account()
+    rest = rejection
+    while True:
+        cause, entitled_ms = causes.explain_overrun(trace, rest, overrun)
+        finding = _make_finding(trace, rest, name, message, cause)._replace(step=trace.locate(overrun.end), evidence=evidence)
+        _check_overrun(trace, rest, overrun, finding, parts)
+        is_allowed = overrun.end_ms - OUTPUT_MS <= overrun.allowed_ms and rest.guard != UNWRITTEN_START
+        if is_allowed or entitled_ms + 1000 * trace.options.timers.lease >= overrun.end_ms - OUTPUT_MS:
+            break
+        rest = _assume_renewal(trace, rest, int(entitled_ms))
+        overrun = measure_overrun(trace, rest)
+        name = LEADER_HOLDS
+    account.findings += {finding.code: finding for finding in parts.findings}.values()
+    account.gaps += parts.gaps[:1]
+    return Span(rejection.time_ms, overrun.end_ms)
+
+
+def _assume_renewal(trace: Trace, rejection: Rejection, time_ms: int) -> Rejection:
+    """Return the rejection that the same work would get after a write with the whole lease duration at a time."""
+    lease_ms = 1000 * trace.options.timers.lease
+    actual = rejection.write
+    request = actual.args.request if actual and actual.time_ms == time_ms else None
+    arguments = Arguments(request=request, record=Record(rejection.actor, lease_ms))
+    write = Event(action="write", actor=rejection.actor, time_ms=time_ms, args=arguments)
+    if rejection.guard != EARLY_RELEASE and time_ms + lease_ms < rejection.time_ms:  # That would have expired, too.
+        return rejection._replace(write=write)
+    return rejection._replace(guard=LATE_STOP, time_ms=time_ms + lease_ms, write=write)
+
+
+def _check_overrun(trace: Trace, rejection: Rejection, overrun: Overrun, finding: TraceFinding, account: Account) -> None:
+    """Report a finding as a violation, as a hazard, or as the effect of a busy machine."""
     excess_ms = overrun.end_ms - OUTPUT_MS - overrun.allowed_ms
     since_ms = rejection.write.time_ms if rejection.write else 0
     delay_ms = measure_delay_ms(trace, rejection.actor, since_ms, overrun.end_ms)
@@ -228,12 +270,11 @@ def _check_work(trace: Trace, rejection: Rejection, account: Account) -> Span | 
     elif overrun.hazard and excess_ms <= 0:
         account.findings.append(_excuse(finding._replace(property=ONE_WORKER), overrun.hazard))
     elif excess_ms <= delay_ms:
-        account.gaps.append(_report_delay(trace, finding, delay_ms, (name, ONE_LEADER)))
+        account.gaps.append(_report_delay(trace, finding, delay_ms, (finding.property, ONE_LEADER)))
     elif is_saved_by_pings(trace, pending, overrun.allowed_ms):
         account.findings.append(_excuse(finding._replace(property=ONE_WORKER), hazards.NEEDS_PINGS))
     else:
         account.findings.append(finding)
-    return Span(rejection.time_ms, overrun.end_ms)
 
 
 def _describe_overrun(trace: Trace, rejection: Rejection, overrun: Overrun) -> str:

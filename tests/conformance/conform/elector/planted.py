@@ -61,6 +61,8 @@ class Elector:
             await self.host.sleep(self.retry)
 
     def has_lost(self):
+        if "never-stops" in self.traits:
+            return False
         if "waits-for-successor" in self.traits:
             return self.leads and self.observed.get("holderIdentity", self.identity) != self.identity
         return self.leads and self.host.now() - self.renewed >= (self.lease - 4 if "patient" in self.traits else self.renew)
@@ -169,6 +171,8 @@ class Elector:
             record["leaseDurationSeconds"] = self.read(stored).get("leaseDurationSeconds", duration)
         if stored and "keeps-times" in self.traits and self.leads and holder:
             record = self.read(stored)
+        if "short-duration" in self.traits and holder:
+            record["leaseDurationSeconds"] = 3
         if "no-duration" in self.traits:
             del record["leaseDurationSeconds"]
         metadata = {"name": NAME}

@@ -316,3 +316,24 @@ def test_an_accepted_cause_fails_the_tests_that_its_keys_do_not_name():
     with accept_keys(second.found) as repaired:
         assert run_planted("", "^partition-silent$").verdict is Verdict.HOLDS
     assert repaired.tested == {*first.found}
+
+
+@pytest.mark.parametrize(
+    ("test", "accepted", "added", "cause"),
+    [
+        ("partition-silent", "short-duration", "no-timeout", "no_deadline"),
+        ("writes-409", "short-duration", "waits-for-successor", "loss_ignored"),
+        ("partition-refused", "waits-for-successor", "never-stops", "loss_ignored"),
+        ("partition-refused", "waits-for-successor", "stays-up", "campaign_ends"),
+        ("lock-with-own-name", "trusts-own-name", "never-stops", "no_deadline"),
+        ("rival-clock-behind", "remote-clock", "impatient", "valid_lock_taken"),
+        ("lock-without-times", "needs-times", "impatient", "valid_lock_taken"),
+        ("rival-clock-ahead", "remote-clock", "never-takes", "lock_not_taken"),
+    ],
+)
+def test_an_accepted_cause_does_not_take_the_blame_for_another_mistake(test, accepted, added, cause):
+    with accept_keys(()) as first:
+        assert run_planted(accepted, f"^{test}$").verdict is Verdict.VIOLATED
+    with accept_keys(first.found):
+        assert run_planted(accepted, f"^{test}$").verdict is Verdict.HOLDS
+        assert cause in list_ids(run_planted(f"{accepted} {added}", f"^{test}$").details.violations)
