@@ -1,8 +1,10 @@
 """`check` for the logs of a cluster."""
 
+import gzip
 from datetime import timedelta
 from functools import partial
 
+from tests.commands import ROOT
 from tests.conformance.designs.checker.audit_logs import AuditLog, write_log
 from tests.conformance.designs.checker.test_hazards import pause_and_start
 from tests.conformance.proofs.test_design_hazards import BACKUPS
@@ -93,6 +95,11 @@ def place_formats(names, placement):
     return place([*dict.fromkeys([*names, "etcd.log"])], placement)
 
 
+WATCHES_AND_AUDITS = {
+    "packer.ndjson": (ROOT / "docs/examples/packer.ndjson").read_text(),
+    "controllers.log": gzip.decompress((ROOT / "docs/examples/audit.log.gz").read_bytes()).decode(),
+}
+
 EXCUSES = {
     "check --accepted: outages": Excusing(
         place_logs,
@@ -136,6 +143,9 @@ ADDITIONS = {
     "check: logs of processes": Adding(place_logs, [], OUTAGES, UNRELATED, ["folder", "arguments"], draws=20),
     "check: audit logs": Adding(
         place_files("check --jobs 1", AUDITS), ["lost-update.log"], [], [*AUDITS][1:], ["file", "folder", "arguments"]
+    ),
+    "check: a watch beside an audit log": Adding(
+        place_files("check --jobs 1", WATCHES_AND_AUDITS), ["packer.ndjson"], [], ["controllers.log"], ["folder"], draws=1
     ),
     "check: several formats": Adding(
         place_formats,

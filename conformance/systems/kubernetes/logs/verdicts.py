@@ -84,7 +84,7 @@ def build_log_result(checker: LogChecker, files: Sources, components: ComponentL
     account = _account_for_properties(checker, files)
     account.findings += list_findings(checker, files, invariants)
     unconfirmed = _list_unconfirmed(checker, files)
-    account.gaps += map(_describe_doubt, unconfirmed)
+    account.gaps += map(describe_doubt, unconfirmed)
     for id_, (place, problem) in checker.controllers.invalid.items():
         account.gaps.append(cite_invalid(id_, place, problem, files))
     account.gaps += _list_mistyped(checker, files, account.checked)
@@ -333,7 +333,8 @@ def _list_mistyped(checker: LogChecker, files: Sources, checked: Sequence[str]) 
         yield cite_invalid("", place, problem, files)._replace(properties=tuple(id_ for id_ in readers if id_ in checked))
 
 
-def _describe_doubt(write: PropertyViolation) -> Gap:
+def describe_doubt(write: PropertyViolation) -> Gap:
+    """Return the gap of a write that breaks a rule unless the logs lack something."""
     [line] = write.evidence
     return Gap(GapKind.UNSETTLED, f"{line.file}:{line.line} may violate {write.property}: {write.message}", (write.property,))
 

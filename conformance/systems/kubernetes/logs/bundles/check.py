@@ -5,6 +5,7 @@ invalid line, and the check starts again. What is cut off is named, and is a gap
 """
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from functools import partial
 from itertools import chain
 from pathlib import Path
 
@@ -18,6 +19,7 @@ from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.run.text.english import shortened
 from kubeproof.conformance.systems.kubernetes.logs.bundles.parts import Content, Part, Splitter
 from kubeproof.conformance.systems.kubernetes.logs.bundles.sections import has_sections
+from kubeproof.conformance.systems.kubernetes.logs.bundles.unrelated import add_unrelated
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import ONE_LEADER
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.outcomes import OF_RAFT, RECOVERS
 
@@ -34,7 +36,7 @@ def check_inputs(
 ) -> CheckedTrace:
     """Check files, folders and archives as one history. `invariants` are the names of the user's properties.
 
-    `probe` replaces `check` where a part is tried alone, only to find its invalid lines. What else it finds there does not count.
+    `probe` replaces `check` where parts are tried alone: to find their invalid lines, or since they are unrelated to the rest.
     """
     splitter = Splitter(limits)
     parts: list[Part] = []
@@ -50,6 +52,8 @@ def check_inputs(
         else:
             parts.append(_choose_file(path, chain((start,), chunks), limits))
     result = _check_valid_lines(parts, check, probe or check)
+    if probe:
+        result = add_unrelated(result, parts, partial(_check_valid_lines, check=probe, probe=probe), invariants)
     # The user has named a bundle, and not each of its parts.
     bundled = {part.path for part in parts if not part.is_chosen}
     result.account.demands = [demand for demand in result.account.demands if demand.name not in bundled]

@@ -104,6 +104,8 @@ class RecordedStore(Store):
         self.reduced: set[str] = set()
         """The kinds of which a recording has objects without their content. The items of a list come before that list."""
         self.audited = audited
+        self.is_only_watched = False
+        """Whether a watch has the current write, and no audit log has its request."""
         self._created: set[tuple[str, str]] = set()
         """The indexes and values of the live objects whose creation is in the logs."""
         self._accounted: defaultdict[str, dict[str, int]] = defaultdict(dict)
@@ -121,8 +123,8 @@ class RecordedStore(Store):
 
     @property
     def has_requests(self) -> bool:
-        """Whether the input has an audit log with writes. Otherwise no write has a sender or a time."""
-        return bool(self.audited.with_bodies or self.audited.without_bodies)
+        """Whether an audit log may tell the sender and the time of the current write. One that lacks it cannot excuse it."""
+        return not self.is_only_watched and bool(self.audited.with_bodies or self.audited.without_bodies)
 
     def note_line(self, kind: str, value: Object, place: int) -> None:
         """Record the line that has this version of an object."""

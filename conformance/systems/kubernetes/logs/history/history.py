@@ -194,6 +194,8 @@ class History:
             if before.until < at - 1:
                 if write is not None and write.expected == before.at and write.verb != "delete":
                     before.until = at - 1
+                elif before.holders and not {*before.holders}.isdisjoint(version.holders):
+                    before.until = at - 1  # A watch that has an object delivers each change of it, whatever its selector.
                 elif self._gap <= before.until or self.coverage.namespaces or self.coverage.is_total:
                     self.has_lasted(before, at - 1)
             before.next_at = at

@@ -191,6 +191,7 @@ class WriteReconstructor:
             return
         self._history.now = version.time
         kind = version.resource
+        self._store.is_only_watched = version.is_watched and version.request is None and not version.outcomes
         if version.is_watched:
             self._store.watched.add(kind)
         try:
@@ -214,6 +215,7 @@ class WriteReconstructor:
     def take_outcome(self, outcome: Outcome, time: float) -> None:
         """Add the write that a response without a version implies."""
         self._history.now = time
+        self._store.is_only_watched = False
         if outcome.request.verb == "deletecollection" and outcome.name.endswith("/"):
             for namespace, name in [*self._store.index.get((outcome.resource, IN, outcome.name[:-1]), ())]:
                 if name:
