@@ -11,11 +11,9 @@ from itertools import chain, islice
 
 from msgspec.structs import replace
 
-from kubeproof.conformance.run.reading.format import CheckedTrace
+from kubeproof.conformance.run.reading.format import CheckedTrace, TraceFinding
 from kubeproof.conformance.run.reading.ndjson import is_regular_file
-from kubeproof.conformance.run.results.decision import Account
 from kubeproof.conformance.run.results.details.evidence import PropertyViolation
-from kubeproof.conformance.run.results.findings import AnyFinding
 from kubeproof.conformance.run.results.gaps import GapKind
 from kubeproof.conformance.systems.kubernetes.logs.bundles.parts import Part
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import EXPLAINED, PROPERTIES, UNIQUE_UIDS
@@ -41,18 +39,18 @@ def add_unrelated(
     ids = {*invariants, *[each.id for each in (*PROPERTIES, UNIQUE_UIDS, EXPLAINED)]}
     ids |= {rule.id for rule in select_rules_for_logs()}
     for group in groups:
-        result = _take_over(result, check(group).account, ids)
+        result = _take_over(result, check(group), ids)
     return result
 
 
-def _take_over(result: CheckedTrace, alone: Account, ids: set[str]) -> CheckedTrace:
+def _take_over(result: CheckedTrace, alone: CheckedTrace, ids: set[str]) -> CheckedTrace:
     """Return a result with the further violations and doubts of a group. A proof replaces the doubt about its line."""
     account = result.account
-    known = {_identify(finding) for finding in account.findings}
-    proofs = [each for each in alone.findings if each.property in ids and not each.excuse and _identify(each) not in known]
+    known = {_identify(finding) for finding in result.findings}
+    proofs = [each for each in alone.violations if each.property in ids and _identify(each) not in known]
     account.findings += proofs
-    doubts = [gap for gap in alone.gaps if gap.kind is GapKind.UNSETTLED and ids.intersection(gap.properties or ())]
-    limits = [gap for gap in alone.gaps if gap.kind is GapKind.LIMIT]
+    doubts = [gap for gap in alone.account.gaps if gap.kind is GapKind.UNSETTLED and ids.intersection(gap.properties or ())]
+    limits = [gap for gap in alone.account.gaps if gap.kind is GapKind.LIMIT]
     account.gaps += [gap for gap in doubts + limits if gap not in account.gaps]
     proven = {*map(_identify, proofs)}
     unconfirmed = []
@@ -64,7 +62,7 @@ def _take_over(result: CheckedTrace, alone: Account, ids: set[str]) -> CheckedTr
     return result._replace(details=replace(result.details, unconfirmed=unconfirmed)) if proofs else result
 
 
-def _identify(finding: AnyFinding | PropertyViolation) -> Hashable:
+def _identify(finding: TraceFinding | PropertyViolation) -> Hashable:
     return finding.property, *[(line.file, line.line) for line in finding.evidence[:1]]
 
 
