@@ -250,6 +250,13 @@ EXCUSES = {
     "conform elector --accepted": Excusing(
         plant_elector, ELECTORS, ELECTORS, ACCEPTED, ("conform/elector/result.py: _omit_accepted _account_for_tests",), draws=1
     ),
+    "conform elector --accepted: one test": Excusing(
+        lambda names: run_elector(names, ["partition-silent"]),
+        ["short-duration"],
+        ["short-duration", "no-timeout"],
+        ACCEPTED,
+        draws=1,
+    ),
     "conform elector --forbid": Excusing(plant_elector, ["deleted_lock", "paused_leader"], ELECTORS, HAZARD, draws=1),
 }
 ADDITIONS = {
