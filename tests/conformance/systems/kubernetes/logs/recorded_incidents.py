@@ -124,6 +124,9 @@ class Recording:
                 # This is about every candidate in these logs.
                 candidates = {pod for pod in pods.values() if pod.startswith(statement.name.removeprefix("kube-system/"))}
                 yield from (statement._replace(subject="candidate", name=pod) for pod in sorted(candidates))
+            elif statement.subject == "dependency":
+                # This says that some requests fail, and not that all do.
+                yield statement._replace(subject="api", name="", value="doubtful")
             elif statement.subject == "witness":
                 subject = "apiserver" if statement.name.startswith("kube-apiserver") else "candidate"
                 yield statement._replace(subject=subject, value="failing" if statement.value == "lost" else statement.value)
@@ -132,7 +135,8 @@ class Recording:
         for state in incident.get("outages", []):
             outage = self._read_statement(state, pods)
             # A doubtful outage says only until when the logs show it, and that they show no recovery.
-            value = "doubtful" if outage.value in ("doubtful", "crashed") or outage.subject == "witness" else "lost"
+            is_partial = outage.subject in ("witness", "dependency")
+            value = "doubtful" if outage.value in ("doubtful", "crashed") or is_partial else "lost"
             end = last_line if outage.is_open and value == "lost" else outage.end
             yield outage._replace(subject="outage", name="", value=value, end=end)
 
