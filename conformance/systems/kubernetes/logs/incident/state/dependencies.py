@@ -1,11 +1,12 @@
 """Finds the webhooks and KMS plugins for whose lack the API still refuses requests where the logs end.
 
-The API serves all other requests meanwhile. So neither a replica nor the write of a Lease makes up for such a failure.
+The API serves all other requests meanwhile. So a replica makes up for such a failure only if it accepts what was refused.
 """
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import pairwise
+from math import inf
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.periods import LASTING_S, Period, Status, Subject
@@ -18,6 +19,7 @@ from kubeproof.conformance.systems.kubernetes.logs.incident.state.processes impo
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.symptoms import RECENT_S, Symptom
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors import rate_error
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import Kind
 
 GROWTH = 2.5
 """A controller doubles its pause after each failed write, up to many minutes. The rest is a margin."""
@@ -31,7 +33,7 @@ class Refusal(NamedTuple):
     error: str
 
 
-def follow_dependencies(logs: Iterable[Sequence[Entry]], end: float) -> Iterator[Period]:
+def follow_dependencies(logs: Sequence[Sequence[Entry]], end: float) -> Iterator[Period]:
     """Yield the open failures in the lines of each witness. `end` is the last time in all logs."""
     refusals: dict[str, list[Refusal]] = defaultdict(list)
     last_lines: dict[str, set[Entry]] = defaultdict(set)
@@ -41,7 +43,16 @@ def follow_dependencies(logs: Iterable[Sequence[Entry]], end: float) -> Iterator
                 refusals[line.dependency] += [Refusal(time, line.place, line.error) for time in (line.time, line.last_time)]
                 last_lines[line.dependency] |= {line, lines[-1]}
     for name, refused in refusals.items():
-        yield from find_refusing(name, refused, find_known_end(last_lines[name], end))
+        periods = find_refusing(name, refused, find_known_end(last_lines[name], end))
+        yield from (period for period in periods if not _has_substitute(period, logs))
+
+
+def _has_substitute(period: Period, logs: Sequence[Sequence[Entry]]) -> bool:
+    """Whether a leader's Lease was refused, and another process has since acquired one and got no refusal from its server."""
+    refused = [[line for line in lines if line.dependency == period.name and line.last_time >= period.start] for lines in logs]
+    since = min((line.time for lines in refused for line in lines if line.kind is Kind.LEASE_ERROR), default=inf)
+    served = (lines for lines, errors in zip(logs, refused, strict=True) if not errors)
+    return any(line.kind is Kind.ACQUIRES and line.time > since for lines in served for line in lines)
 
 
 def find_refusing(name: str, refusals: Iterable[Refusal], end: float) -> Iterator[Period]:

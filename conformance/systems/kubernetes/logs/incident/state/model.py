@@ -76,7 +76,7 @@ def build_state(
     periods += [period for of_lease in beliefs.values() for period in holders.list_holders(of_lease)]
     troubles = find_troubles(witnesses, periods, renewals, repairs_of_etcd)
     periods, remarks = doubt_exits(periods, logs)
-    periods += follow_dependencies((witness.lines for witness in witnesses), end)
+    periods += follow_dependencies([witness.lines for witness in witnesses], end)
     candidates = {belief.name for lease in beliefs if holders.is_of_control_plane(lease) for belief in beliefs[lease]}
     if outside := bystanders - candidates:
         remarks.append(describe_bystanders(outside))
