@@ -6,12 +6,14 @@ and the same version of kubeproof, since the saved ids and states mean nothing t
 
 import shutil
 import time
+from collections.abc import Sequence
 from pathlib import Path
 
 import numpy as np
 
 from kubeproof.conformance.explore import saving
 from kubeproof.conformance.explore.explorer import Exploration
+from kubeproof.conformance.run.disk.program_files import Stamps, find_change, stamp_program
 from kubeproof.conformance.run.disk.unfinished import hash_program
 from kubeproof.conformance.run.results.result import InvalidInput
 
@@ -22,11 +24,14 @@ VERSION = "version"
 
 
 class Checkpoint:
-    """The checkpoint of one search in `folder`. `key` identifies the scenario and its code."""
+    """The checkpoint of one search in `folder`. `key` identifies the scenario and its code, and `command` a user's node."""
 
-    def __init__(self, folder: Path, key: str, every_s: float = EVERY_S) -> None:
+    def __init__(self, folder: Path, key: str, every_s: float = EVERY_S, command: Sequence[str] = ()) -> None:
         self._path = folder / NAME
         self._key = key
+        own = f"{folder.resolve() / NAME}/", f"{folder.resolve()}/.{NAME}-"  # saving.py writes to the second.
+        stamps = stamp_program([command]) if command else {}
+        self._stamps: Stamps = {file: stamp for file, stamp in stamps.items() if not file.startswith(own)}
         self._version = hash_program(("impl", "conformance"))
         self._every_s = every_s
         self._last = time.monotonic()
@@ -42,6 +47,9 @@ class Checkpoint:
             raise InvalidInput(
                 str(self._path), None, "expected the state of this exploration, not that of another one; delete it"
             )
+        if file := find_change(saved.values.get("stamps", {}), self._stamps):
+            problem = f"expected a checkpoint of this version of the node, but {file} has changed; delete it to start again"
+            raise InvalidInput(str(self._path), None, problem)
         try:
             exploration.restore(saved)
         except (KeyError, ValueError, TypeError, IndexError) as error:
@@ -64,7 +72,7 @@ class Checkpoint:
         if time.monotonic() - self._last >= self._every_s:
             arrays, values = exploration.export()
             arrays = {**arrays, VERSION: np.array([self._version])}
-            saving.write(self._path, saving.Saved(arrays, {**values, "key": self._key}))
+            saving.write(self._path, saving.Saved(arrays, {**values, "key": self._key, "stamps": self._stamps}))
             self._last = time.monotonic()
 
     def forget(self) -> None:

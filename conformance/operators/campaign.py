@@ -14,14 +14,11 @@ operator`, and conform/campaign.py for `kubeproof conform`. Passed tests are sav
 """
 
 import json
-import os
 import re
 import shlex
-import shutil
 from abc import ABC, abstractmethod
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import count
-from pathlib import Path
 from zlib import crc32
 
 from kubeproof.conformance.operators.dead_ends import explain_dead_end
@@ -58,7 +55,8 @@ from kubeproof.conformance.operators.plan import Plan
 from kubeproof.conformance.operators.properties import IRREVERSIBLE, NEVER_CALLED, NO_EXIT, find_acceptance, make_group_id
 from kubeproof.conformance.operators.reference import Reference
 from kubeproof.conformance.operators.tester import Outcome, Task, Tester
-from kubeproof.conformance.run.disk.unfinished import Unfinished, hash_input, hash_program
+from kubeproof.conformance.run.disk.program_files import Stamps, find_change, mark_written, stamp_program
+from kubeproof.conformance.run.disk.unfinished import Unfinished, hash_program
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.results.decision import Account
 from kubeproof.conformance.run.results.demands import Demand
@@ -165,6 +163,8 @@ class Campaign(ABC):
         self.used_stubs: set[Demand] = set()
         self.images: set[str] = set()
         self.resumed = self.runs = 0
+        self.changed_file: str | None = None
+        """The file of the program whose change has voided the passes of an interrupted run."""
         self.processor_s = 0.0
         self._served_webhooks: set[Webhook] = set()
         self._unserved_webhooks: dict[Webhook, str] = {}
@@ -172,9 +172,11 @@ class Campaign(ABC):
         self._limits = limits
         self._tester = tester
         self._seeds = count(1)
-        self._kept: Unfinished[Pass] = Unfinished(self._make_resume_key(), Pass)
+        key = self._make_resume_key()
+        self._kept: Unfinished[Pass] = Unfinished(key, Pass)
+        self._kept_stamps: Unfinished[Stamps] = Unfinished((key, "stamps"), Stamps)
         if not options.resume:
-            self._kept.forget()
+            self._forget()
 
     @property
     def jobs(self) -> int:
@@ -190,7 +192,9 @@ class Campaign(ABC):
 
     def run(self) -> None:
         """Run all tests. Raises InvalidInput if the operator fails without a fault, LimitReached and WorkerLost."""
+        stamps = self._stamp_program()
         by_order = self._learn()
+        self._forget_other_version(mark_written(stamps, self._stamp_program()))
         self._run_until_decided()
         findings: list[Effect] = []
         for entry in self.ledger.list_with_status(Status.CONFIRMED):
@@ -209,7 +213,7 @@ class Campaign(ABC):
             self._test(cases)
             if self.options.has_pairs:
                 self._test(self._list_pairs())
-        self._kept.forget()
+        self._forget()
 
     @abstractmethod
     def build_replay_command(self, case: Case) -> list[str]:
@@ -423,7 +427,7 @@ class Campaign(ABC):
     def _test(self, cases: Sequence[Case]) -> None:
         self.applicable += cases
         for entry in self.ledger.add(self._select_cases(cases)):
-            if self.options.resume and (passed := self._kept.get(str(entry.case))):
+            if passed := self._kept.get(str(entry.case)):
                 self.ledger.mark_passed(entry, passed)
                 self.resumed += 1
         self._run_until_decided()
@@ -600,14 +604,32 @@ class Campaign(ABC):
             yield outcome
 
     def _make_resume_key(self) -> object:
-        """Return the known inputs of the campaign. Saved results are reused only if these are unchanged."""
-        program, *arguments = self.operator.command
-        files = [Path(word) for word in (shutil.which(program) or program, *arguments, *self.operator.older)]
-        if self._tester.design:
-            files += self._tester.design.files
-        stamps = [hash_input(file) for file in files if os.path.isfile(file)]
+        """Return the inputs of the campaign besides the program's files. Saved results are reused only if these are the same."""
         options = self.options.faults, self.options.patience_s, self.options.only, self.options.replay, self.options.spec
-        return "operator", hash_program(), self.operator, self.plan.invariants, sorted(self.plan.accepted), options, stamps
+        return "operator", hash_program(), self.operator, self.plan.invariants, sorted(self.plan.accepted), options
+
+    def _stamp_program(self) -> Stamps:
+        operator = self.operator
+        stubs = operator.surroundings.stubs if operator.surroundings else ()
+        paths = [*operator.environment.values(), *(operator.container.files.values() if operator.container else ())]
+        if self._tester.design:
+            paths += map(str, self._tester.design.files)
+        if operator.directory:
+            paths.append(operator.directory)
+        return stamp_program([operator.command, operator.older, *(stub.command for stub in stubs)], paths)
+
+    def _forget_other_version(self, stamps: Stamps) -> None:
+        """Drop the saved passes unless they are of the program with these stamps, and save the stamps for the next run."""
+        earlier = self._kept_stamps.get("program")
+        if earlier is not None:
+            self.changed_file = find_change(earlier, stamps)
+        if earlier is None or self.changed_file:
+            self._forget()
+            self._kept_stamps.add("program", stamps)
+
+    def _forget(self) -> None:
+        self._kept.forget()
+        self._kept_stamps.forget()
 
     def _describe_progress(self) -> str:
         left = len(self.ledger.list_with_status(Status.WAITING))

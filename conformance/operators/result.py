@@ -320,6 +320,11 @@ def _list_denied(campaign: Campaign) -> list[DeniedRequest]:
 
 def _list_notes(campaign: Campaign, *, is_complete: bool) -> Iterator[str]:
     """Yield remarks that do not affect the verdict, such as harmless differences. Those that call for action come first."""
+    # Only the first remarks are always shown, and the user must know where the passes come from.
+    if campaign.resumed:
+        yield f"{format_count(campaign.resumed, 'test')} passed in an interrupted run"
+    elif campaign.changed_file:
+        yield f"the tests started again, since {campaign.changed_file} has changed since the interrupted run began"
     samples = campaign.samples
     records = [*samples, *campaign.older_samples, *filter(None, [campaign.probe])]
     if addresses := sorted(
@@ -379,8 +384,6 @@ def _list_notes(campaign: Campaign, *, is_complete: bool) -> Iterator[str]:
         }
         for id_ in sorted(unused):
             yield f"no test has had the effect {id_}: remove it from `accept` in the plan, unless a run with more tests needs it"
-    if campaign.resumed:
-        yield f"{format_count(campaign.resumed, 'test')} passed in an interrupted run"
     if is_complete and not (campaign.operator.replaces or campaign.plan.invariants):
         yield HOW_TO_ASSERT
 

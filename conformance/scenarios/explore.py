@@ -10,6 +10,7 @@ goals (goals.py). Finally the outcome and the number of states are compared with
 
 from __future__ import annotations
 
+import os
 import shlex
 import time
 from collections import Counter
@@ -410,10 +411,13 @@ def _open_checkpoint(scenario: Scenario, how: How) -> Checkpoint | None:
     if how.checkpoint is None:
         return None
     key = saving.compute_cache_key([*scenario.code(), *ENGINE.rglob("*.py")], *scenario.identity())
+    node = scenario.node or ""
+    has_command = _runs_program(scenario) and not os.path.isdir(node)  # The key has the digest of a checkout.
     return Checkpoint(
         how.checkpoint,
         f"{key} {how.exact} {sorted(scenario.leaves_out)} {''.join(sorted(scenario.forbid))}",
         how.checkpoint_every_s,
+        shlex.split(node) if has_command else (),
     )
 
 

@@ -156,6 +156,8 @@ class ExplorationPresenter(Presenter[ExplorationDetails]):
         details = self.details
         yield from super().list_scope()
         yield from state_scope(details)
+        if details.resumed:
+            yield "the search has continued from the checkpoint of an interrupted run"
         if not self.hazard_ids and not details.counterexample:
             yield from self._state_restated()
         if details.observable and not details.complete:

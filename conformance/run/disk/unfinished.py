@@ -89,7 +89,8 @@ class Unfinished[T]:
                 file.write(line)
 
     def forget(self) -> None:
-        """Delete everything: the command has finished."""
+        """Delete everything: the command has finished, or its parts are outdated."""
+        self._parts.clear()
         with suppress(OSError):
             os.unlink(self._path)
 

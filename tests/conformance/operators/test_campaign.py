@@ -603,6 +603,32 @@ def test_a_limit_is_no_pass_and_resume_continues(screen, scripted: Any) -> None:
     assert "interrupted" not in command("operator", "plan.yaml", "--resume", "--", "manager")[1]
 
 
+@pytest.mark.parametrize("edit", ["none", "between the runs", "during the first run"])
+def test_resume_reuses_only_the_passes_of_the_same_program(scripted: Any, edit: str) -> None:
+    def script(name: str, *_: object) -> Run | None:
+        Path(f"journal-{runs.total()}").write_text(name)
+        if edit == "during the first run" and runs.total() == 1:
+            module.write_text("broken")
+        if runs.total() == 16 and not is_resumed:
+            raise LimitReached("time limit of 9 s reached")
+        return loses_b(name) if is_resumed and edit != "none" and name == KILL else None
+
+    module = Path("imported.py")
+    module.write_text("proper")
+    runs = scripted(script)
+    is_resumed = False
+    assert command("operator", "plan.yaml", "--report", "page.html", "--", "manager")[0] == 2
+    is_resumed = True
+    if edit == "between the runs":
+        module.write_text("broken")
+    code, text = command("operator", "plan.yaml", "--resume", "--", "manager")
+    words = " ".join(text.split())
+    if edit == "none":
+        assert (code, "10 tests passed in an interrupted run" in words) == (0, True)
+    else:
+        assert (code, "imported.py has changed" in words) == (1, True)
+
+
 def test_results_for_other_tools(scripted: Any) -> None:
     text = "</pre><script>alert(1)</script>\x1b[2J"
     scripted(lambda name, *_: Run(value=text, log=text) if name == KILL else loses_b(name))
