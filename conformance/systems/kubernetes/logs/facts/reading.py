@@ -45,8 +45,11 @@ OPAQUE = frozenset({"configmaps", "secrets"})
 """Audit policies omit the bodies of these resources, which are confidential."""
 
 
-Target = tuple[str, str, str, str]
-"""The verb, resource, subresource and namespace of a request. A webhook selects its requests by these."""
+Target = tuple[str, str, str, str, str]
+"""The verb, resource, subresource and namespace of a request, by which a webhook selects it, and its manner.
+
+That is empty for a write that is stored. Other requests may need fewer webhooks, or no KMS plugin.
+"""
 
 
 class ServerError(NamedTuple):
@@ -101,8 +104,8 @@ class Audited:
     is_test: bool = False
     """Whether the clients of a test have written them: with one clock, and with every write to the objects that they create."""
     trials: Trials = field(default_factory=Trials)
-    last_writes: dict[Target, float] = field(default_factory=dict)
-    """When the last accepted write of each kind has ended."""
+    last_accepted: dict[Target, float] = field(default_factory=dict)
+    """When the last accepted write, dry run or list of each kind has ended."""
     refusals: dict[tuple[str, Target], list[ServerError]] = field(default_factory=dict)
     """The requests that have failed for the lack of a webhook or a KMS plugin, by its name. At most one is kept in a second."""
     server_errors: list[ServerError] = field(default_factory=list)
@@ -116,9 +119,9 @@ class Audited:
         """Record that a server has refused a request, because it cannot call a dependency."""
         _append_thinned(self.refusals.setdefault((dependency, target), []), line)
 
-    def note_write(self, target: Target, time: float) -> None:
-        """Record that a server has accepted a write."""
-        self.last_writes[target] = max(time, self.last_writes.get(target, time))
+    def note_accepted(self, target: Target, time: float) -> None:
+        """Record that a server has accepted a request."""
+        self.last_accepted[target] = max(time, self.last_accepted.get(target, time))
 
     def note_client_list(self, plural: str, time: float) -> None:
         """Record that a client has listed a resource."""

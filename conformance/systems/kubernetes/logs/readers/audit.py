@@ -197,7 +197,8 @@ class AuditReader:
             self._keep_exchange(event, reference, request, status.code)
 
         is_write = verb not in ("get", "list")
-        target = "update" if verb == "patch" else verb, resource, reference.subresource, reference.namespace
+        manner = _find_manner(event, reference)
+        target = "update" if verb == "patch" else verb, resource, reference.subresource, reference.namespace, manner
         if not 200 <= status.code < 300:
             if status.code >= 500 and (dependency := name_dependency(status.message)):
                 self._audited.note_refusal(dependency, target, ServerError(ended, place, status.message))
@@ -206,8 +207,8 @@ class AuditReader:
             if verb == "list" and status.code == 404:
                 self._audited.unserved.add((reference.resource, reference.api_version))
             return _read_failure(event, reference, status, request, resource)
-        if is_write and not _may_be_dry_run(event, reference):
-            self._audited.note_write(target, ended)
+        if verb != "get":  # Another object may need neither a conversion nor another key.
+            self._audited.note_accepted(target, ended)
         may_be_heartbeat = resource == "leases" and not is_election and verb == "update" and status.code == 200
         if resource == "leases" and not is_election and verb in ("update", "patch"):
             self._audited.live_nodes.add(reference.name)
@@ -513,6 +514,13 @@ def _read_delete_collection(
         result = facts.DELETING if has_finalizers or resource in GRACEFUL else facts.REMOVED
         found.append(Outcome(request.ended, request, result, resource, item.name, item.uid))
     return found
+
+
+def _find_manner(event: AuditEvent, reference: _Reference) -> str:
+    """Return the last part of a Target. The version of a read decides about its conversion, and a cache decrypts nothing."""
+    if event.verb in ("get", "list"):
+        return f"{'cached' if 'resourceVersion=' in event.uri else 'latest'} {reference.api_version}"
+    return "dry run" if _may_be_dry_run(event, reference) else ""
 
 
 def _may_be_dry_run(event: AuditEvent, reference: _Reference) -> bool:

@@ -142,8 +142,8 @@ class ParallelReader:
         audited.controller_writes += summary.audited.controller_writes
         audited.has_reads |= summary.audited.has_reads
         audited.has_routine |= summary.audited.has_routine
-        for target, time in summary.audited.last_writes.items():
-            audited.note_write(target, time)
+        for target, time in summary.audited.last_accepted.items():
+            audited.note_accepted(target, time)
         for (dependency, target), errors in summary.audited.refusals.items():
             for error in errors:
                 audited.note_refusal(dependency, target, error._replace(place=lines.place + error.place))

@@ -79,6 +79,25 @@ def test_only_a_write_like_the_refused_ones_ends_the_failure(tmp_path, verb, nam
     assert result.verdict == ("holds" if is_over else "unknown")
 
 
+@pytest.mark.parametrize(
+    ("verb", "refused", "accepted", "verdict"),
+    [
+        ("create", "?dryRun=All", "?dryRun=All", "holds"),
+        ("create", "?dryRun=All", "", "holds"),
+        ("create", "", "?dryRun=All", "unknown"),
+        ("list", "", "", "holds"),
+        ("list", "", "?resourceVersion=0", "unknown"),
+    ],
+)
+def test_a_request_that_stores_nothing_ends_only_the_failure_of_its_like(tmp_path, verb, refused, accepted, verdict):
+    def request(second, query, status):
+        return make_request(second, verb, "web-3", "n1", 500) | {"requestURI": f"/{query}", "responseStatus": status}
+
+    events = [make_request(second, "create", f"web-{second}", "n1", 201) for second in (1, 2)]
+    events += [request(second, refused, {"code": 500, "message": INTERNAL}) for second in (60, 70, 80)]
+    assert check_audit_log(tmp_path, [*events, request(85, accepted, {"code": 200})]).verdict == verdict
+
+
 def test_the_key_names_the_webhook_and_the_cause(tmp_path):
     file = tmp_path / "accepted.toml"
 

@@ -35,7 +35,7 @@ def list_tenures(tenures: Iterable[Tenure], end: float, locate: Locate) -> Itera
 
 def find_failing_writes(audited: Audited, locate: Locate) -> Iterator[Period]:
     """Yield the series of server errors that no accepted write follows. A read does not end it, since a cache may serve that."""
-    last_write = max(audited.last_writes.values(), default=0.0)
+    last_write = max((time for (*_, manner), time in audited.last_accepted.items() if not manner), default=0.0)
     failures = sorted(line for line in audited.server_errors if line.time > last_write)
     if len(failures) >= FAILED_ATTEMPTS:
         first, last = failures[0], failures[-1]
@@ -50,14 +50,15 @@ def add_refusals(periods: Sequence[Period], audited: Audited, end: float, locate
     refusals: dict[str, list[Refusal]] = defaultdict(list)
     served: dict[str, float] = defaultdict(float)
     for (name, target), errors in audited.refusals.items():
-        accepted = audited.last_writes.get(target, 0.0)
+        stored = (*target[:4], "")  # A write needs all that its dry run needs.
+        accepted = max(audited.last_accepted.get(each, 0.0) for each in (target, stored))
         served[name] = max(served[name], accepted)
         refusals[name] += [Refusal(time, locate(place), shorten_error(text)) for time, place, text in errors if time > accepted]
     logged = [period for period in periods if period.subject is Subject.DEPENDENCY]
     # An ordinary log does not say which requests were refused, so any that is accepted again counts against its errors.
     failing = [period for period in logged if period.end - served[period.name] >= LASTING_S]
     for name, refused in refusals.items():
-        # An audit log would show the next accepted write, so a short silence is no recovery.
+        # An audit log would show the next accepted request, so a short silence is no recovery.
         failing += [period for period in find_refusing(name, refused, end - COLLECTION_S) if period.end > served[name]]
     names = sorted({period.name for period in failing})
     joined = [whole for name in names for whole in merge(period for period in failing if period.name == name)]
