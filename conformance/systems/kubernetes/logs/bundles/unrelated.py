@@ -36,18 +36,20 @@ def add_unrelated(
     if len(_group(parts, 1)) < 2 or len(groups := _group(parts, None)) < 2:
         return result
     # An outage is not about objects, and any later log may show its end.
-    ids = {*invariants, *[each.id for each in (*PROPERTIES, UNIQUE_UIDS, EXPLAINED)]}
-    ids |= {rule.id for rule in select_rules_for_logs()}
+    ids = {each.id for each in (*PROPERTIES, UNIQUE_UIDS, EXPLAINED)} | {rule.id for rule in select_rules_for_logs()}
     for group in groups:
-        result = _take_over(result, check(group), ids)
+        result = _take_over(result, check(group), ids, invariants)
     return result
 
 
-def _take_over(result: CheckedTrace, alone: CheckedTrace, ids: set[str]) -> CheckedTrace:
-    """Return a result with the further violations and doubts of a group. A proof replaces the doubt about its line."""
+def _take_over(result: CheckedTrace, alone: CheckedTrace, ids: set[str], invariants: Sequence[str]) -> CheckedTrace:
+    """Return a result with the further violations and doubts of a group. A proof replaces the doubt about its line.
+
+    The doubts about `invariants` are omitted, since the objects of another group may make these true.
+    """
     account = result.account
     known = {_identify(finding) for finding in result.findings}
-    proofs = [each for each in alone.violations if each.property in ids and _identify(each) not in known]
+    proofs = [each for each in alone.violations if each.property in {*ids, *invariants} and _identify(each) not in known]
     account.findings += proofs
     doubts = [gap for gap in alone.account.gaps if gap.kind is GapKind.UNSETTLED and ids.intersection(gap.properties or ())]
     limits = [gap for gap in alone.account.gaps if gap.kind is GapKind.LIMIT]

@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+import kubeproof
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
 from tests.conformance.systems.kubernetes.logs.cluster_logs import Logs, pod_spec, story
@@ -37,6 +38,14 @@ def test_a_binding_before_the_audit_log_of_its_cluster_is_checked(tmp_path, node
     logs = place(start(**node), "a")
     logs.write("admin", "nodes", "/n", status={})
     assert check(tmp_path, watch=list_events(logs), audit=logs.audit[-1:]).verdict in verdicts
+
+
+@pytest.mark.parametrize(("node", "verdict"), [("p.spec.nodeName", "holds"), ("'absent'", "unknown")])
+def test_an_invariant_may_relate_the_objects_of_files_that_share_no_uid(tmp_path, node, verdict):
+    events = list_events(place(start(), "a"))
+    check(tmp_path, **{kind: [event for event in events if event["object"]["kind"] == kind] for kind in ("Node", "Pod")})
+    rule = f'objects("pods").all(p, !has(p.spec.nodeName) || objects("nodes").exists(n, n.metadata.name == {node}))'
+    assert kubeproof.check(tmp_path, always={"placed": rule}, jobs=1).verdict == verdict
 
 
 @pytest.mark.parametrize(("generation", "verdict"), [(3, "violated"), (2, "holds")])
