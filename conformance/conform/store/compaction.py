@@ -162,6 +162,7 @@ def check_compacted_slow_watch(probe: Probe) -> None:
         probe.put("nodes/a")
         for watch in watches:
             watch.expect_changes()  # A watch that never works must not pass for one that has ended.
+        probe.is_racing = True
         with connection.pause():
             for _ in range(CONGESTING_WRITES):
                 probe.put("nodes/a", random.randbytes(CONGESTING_VALUE_BYTES))

@@ -62,8 +62,19 @@ def find_originals(expected: Sequence[Change], got: Sequence[Change]) -> dict[Ch
     return originals
 
 
-def list_differences(expected: Sequence[object], got: Sequence[object], names: Collection[str]) -> Iterator[tuple[str, str]]:
-    """Yield a name and a description of each difference. `names` are those of the keys that the check has written."""
+def list_differences(
+    expected: Sequence[object], got: Sequence[object], names: Collection[str], *, is_race: bool = False
+) -> Iterator[tuple[str, str]]:
+    """Yield a name and a description of each difference. `names` are those of the keys that the check has written.
+
+    Chance decides which event a race hits, so the name then says only what has happened to it.
+    """
+
+    def label(change: Change) -> str:
+        if not change.type:
+            return show_name(change.name)
+        return "an event" if is_race else change.type
+
     wanted = {_as_change(item): item for item in expected}
     places = {change: place for place, change in enumerate(wanted)}
     originals = find_originals([*wanted], [*map(_as_change, got)])
@@ -71,34 +82,31 @@ def list_differences(expected: Sequence[object], got: Sequence[object], names: C
     for item in got:
         change = _as_change(item)
         if (original := originals.get(change)) is None:
-            name = show_name(change.name) if change.name in names else "a foreign key"
-            yield f"{change.type} {name} is surplus".strip(), f"got {item}, which was not expected"
+            subject = label(change) if change.name in names else "a foreign key"
+            if change.type and change.name in names and not is_race:
+                subject += f" {show_name(change.name)}"
+            yield f"{subject} is surplus", f"got {item}, which was not expected"
         elif original in arrived:
-            yield f"{_label(original)} is repeated", f"got {item} again"
+            yield f"{label(original)} is repeated", f"got {item} again"
         else:
             arrived[original] = places[original]
             if change != original:
-                yield f"{_label(original)} has {_describe_fields(original, change)}", f"expected {wanted[original]}, got {item}"
+                yield f"{label(original)} has {_describe_fields(original, change)}", f"expected {wanted[original]}, got {item}"
     for earlier, later in pairwise(arrived):
         if places[later] < places[earlier]:
-            yield f"{_label(later)} is out of order", f"got {wanted[later]} after {wanted[earlier]}"
+            yield f"{label(later)} is out of order", f"got {wanted[later]} after {wanted[earlier]}"
     first, last = min(arrived.values(), default=0), max(arrived.values(), default=0)
     for change, place in places.items():
         if change not in arrived:
             where = " at the start" if place < first else " at the end" if place > last else " in between"
-            where = where if arrived else ", like all others"
-            yield f"{_label(change)} is missing{where if change.type else ''}", f"expected {wanted[change]}, which is missing"
+            where = "" if is_race or not change.type else where if arrived else ", like all others"
+            yield f"{label(change)} is missing{where}", f"expected {wanted[change]}, which is missing"
 
 
 def _as_change(item: object) -> Change:
     if isinstance(item, Change):
         return item
     return Change("", *item) if isinstance(item, Entry) else Change("", str(item), b"", 0)
-
-
-def _label(change: Change) -> str:
-    """Return the type of an event, since chance decides which one a race hits, or else the name of the key."""
-    return change.type or show_name(change.name)
 
 
 def _describe_fields(expected: Change, got: Change) -> str:

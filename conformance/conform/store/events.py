@@ -123,13 +123,11 @@ def _watch_burst(probe: Probe) -> None:
                 if client == 0 and number % WRITES_PER_WATCH == 0:
                     watches.append(first.stream.create(start=revision))
 
-        watches: list[Watch] = []
+        watches = [first]
         probe.run_clients(write)
-        behind = first.stream.create(start=first.start)
-        first.expect_changes()
+        watches.append(first.stream.create(start=first.start))
         for watch in watches:
-            watch.expect_changes("among the writes")
-        behind.expect_changes()
+            watch.expect_changes()
 
 
 def check_watch_slow_reader(probe: Probe) -> None:
@@ -139,6 +137,7 @@ def check_watch_slow_reader(probe: Probe) -> None:
         slow = WatchStream(probe, stream).create()
         probe.put("pods/first")
         slow.expect_changes()  # A watch that never works must not pass for one that has ended.
+        probe.is_racing = True
         with stream.pause():
             for _ in range(BACKLOG):
                 probe.put("pods/a", random.randbytes(BACKLOG_VALUE_BYTES))

@@ -107,6 +107,8 @@ class Probe:
         """What the store has reported at the start, unless its Status has failed."""
         self.attempts = 0
         """How often the check has tried to provoke a race."""
+        self.is_racing = False
+        """Whether chance now decides which watch and which event a mistake hits, so that no key may name them."""
         self.findings: list[AnyFinding] = []
         """The violations in its histories, which may be those of other needs."""
         self.goes_on = False
@@ -155,6 +157,7 @@ class Probe:
 
     def repeat_race(self, attempts: int) -> Iterator[int]:
         """Yield the numbers of rounds with so many attempts each: one, and more until the time for a race is used up."""
+        self.is_racing = True
         deadline = time.monotonic() + self._race_s
         for round_ in count():
             self.attempts += attempts
@@ -254,7 +257,7 @@ class Probe:
     ) -> None:
         """Require that two sequences are equal. A message says `when` they were not, and a key in which `case`."""
         if self.goes_on and expected != got:
-            for name, description in list_differences(expected, got, self.names):
+            for name, description in list_differences(expected, got, self.names, is_race=self.is_racing):
                 self.require(False, f"{what}{when}: {description}", what, detail=f"{case}: {name}" if case else name)
             return
         for one, other in zip_longest(expected, got, fillvalue="nothing"):

@@ -99,6 +99,7 @@ def check_progress_after_large_event(probe: Probe) -> None:
     """A request while a large event is on its way, or just after it, gets a revision and does not stall the watch (kine#568)."""
     _require_requests(probe)
     random = Random(0)
+    probe.is_racing = True
     with ExitStack() as streams:
         watch = streams.enter_context(open_watch(probe))
         for size in LARGE_EVENTS:

@@ -9,7 +9,7 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
-from kubeproof.conformance.conform.store.differences import ADDED, DELETED, MODIFIED, Change, show_name, show_value
+from kubeproof.conformance.conform.store.differences import ADDED, DELETED, MODIFIED, Change, show_value
 from kubeproof.conformance.conform.store.probe import (
     COLLECTION,
     COMPACTED,
@@ -161,7 +161,8 @@ class Watch:
             reached = max((change.revision for change in self.changes), default=0)
             expected = [change for change in expected if change.revision <= reached]
         when = "" if has_arrived else f" within {probe.timeout_s:g} s"
-        probe.expect_same(f"event of {self}", expected, self.changes, when=when, case=f"{self.case} {situation}".strip())
+        case = situation if probe.is_racing else f"{self.case} {situation}".strip()
+        probe.expect_same(f"event of {self}", expected, self.changes, when=when, case=case)
         return has_arrived
 
     def expect_previous_value(self, write: Change, expected: bytes, got: bytes | None) -> None:
@@ -175,9 +176,7 @@ class Watch:
         """Require that no progress notification was ahead of an event."""
         for change, progress in self.overtaken:
             problem = f"{self} notified progress to revision {progress}, and then delivered {change}"
-            self.stream.probe.require(
-                False, problem, "progress is ahead of an event", detail=f"{self.case}: {show_name(change.name)}"
-            )
+            self.stream.probe.require(False, problem, "progress is ahead of an event")
 
     def _has_reached_end(self, expected: list[Change]) -> bool:
         """Whether the last event has come. Neither a wrong revision nor a surplus event may end the wait alone."""

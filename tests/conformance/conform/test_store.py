@@ -34,12 +34,14 @@ from kubeproof.impl.store.records import EventType
 from tests.conformance.conform.store_faults import (
     FAULTS,
     UNKNOWN,
+    CancellationDropped,
     CountOfPage,
     CreationOverwrites,
     DeletionWithoutPrevious,
     LeaseIgnored,
     Minimal,
     OldVersion,
+    OvertakenWatchSkips,
     PagesAtLatest,
     ProgressAhead,
     Proxy,
@@ -397,6 +399,23 @@ def test_an_accepted_mistake_hides_no_other_one_of_its_check(check, row, accepte
     with accept_keys([*acceptance.found]):
         assert check(accepted, row).verdict == "holds"
         assert check(type("Both", both, {}), row).verdict == "violated"
+
+
+class FirstUpdateLost(Proxy):
+    def event(self, event):
+        return None if event.kv.version == 2 else event
+
+
+@pytest.mark.parametrize(
+    ("row", "one", "other"),
+    [("compacted_slow_watch", OvertakenWatchSkips, CancellationDropped), ("watch_under_load", FirstEventLost, FirstUpdateLost)],
+)
+def test_a_key_does_not_depend_on_what_a_race_hits(check, row, one, other):
+    with accept_keys(()) as acceptance:
+        assert check(one, row).verdict == "violated"
+    with accept_keys([*acceptance.found]):
+        assert check(other, row).verdict == "holds"
+        assert check(UpdateAsCreation, row).verdict == "violated"
 
 
 def test_a_stored_key_without_a_detail_is_replaced_by_one_that_names_the_cause(check):
