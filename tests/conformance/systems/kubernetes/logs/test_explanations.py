@@ -103,9 +103,9 @@ def test_an_accepted_write_hides_none_that_differs_otherwise(check, monkeypatch)
     events = record()
     line = plant_image(events)
     select(events, "create", "pods")[0]["requestObject"]["spec"]["hostname"] = "other"
-    with accept_keys([f"{ID}: unexplained replicaset-controller POST spec.hostname"]) as acceptance:
+    with accept_keys([f"{ID}: unexplained replicaset-controller POST spec.hostname of pods shop/web-0-*"]) as acceptance:
         result = check(events)
-    assert f"{ID}: unexplained replicaset-controller POST spec.containers.image" in acceptance.found
+    assert f"{ID}: unexplained replicaset-controller POST spec.containers.image of pods shop/web-0-*" in acceptance.found
     assert [violation.evidence[0].line for violation in result.details.violations if violation.property == ID] == [line]
 
 
