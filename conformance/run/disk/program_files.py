@@ -36,7 +36,7 @@ def stamp_program(commands: Iterable[Sequence[str]], paths: Iterable[str] = ()) 
             folders += _list_program_folders(Path(found))
     for word in words:
         for part in {word, *re.split(r"""[\s=:;,"']""", word)}:  # as in --config=FILE, a class path, or `sh -c`
-            if os.path.isdir(part):
+            if os.path.isdir(part) and os.path.realpath(part) != os.sep:  # `--base-path=/` is the path of a URL.
                 folders.append(part)
             elif os.path.isfile(part):
                 folders.append(os.path.dirname(os.path.realpath(part)))

@@ -516,10 +516,15 @@ def _read_delete_collection(
     return found
 
 
+_PARTS_OF_LIST = ("labelSelector=", "fieldSelector=", "limit=")
+
+
 def _find_manner(event: AuditEvent, reference: _Reference) -> str:
     """Return the last part of a Target. The version of a read decides about its conversion, and a cache decrypts nothing."""
     if event.verb in ("get", "list"):
-        return f"{'cached' if 'resourceVersion=' in event.uri else 'latest'} {reference.api_version}"
+        # A part of a list may lack the objects that cannot be read.
+        parts = [word for word in event.uri.partition("?")[2].split("&") if word.startswith(_PARTS_OF_LIST)]
+        return " ".join(["cached" if "resourceVersion=" in event.uri else "latest", reference.api_version, *sorted(parts)])
     return "dry run" if _may_be_dry_run(event, reference) else ""
 
 

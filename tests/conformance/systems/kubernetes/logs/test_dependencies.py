@@ -87,6 +87,8 @@ def test_only_a_write_like_the_refused_ones_ends_the_failure(tmp_path, verb, nam
         ("create", "", "?dryRun=All", "unknown"),
         ("list", "", "", "holds"),
         ("list", "", "?resourceVersion=0", "unknown"),
+        ("list", "", "?limit=1", "unknown"),
+        ("list", "?limit=500", "?limit=500", "holds"),
     ],
 )
 def test_a_request_that_stores_nothing_ends_only_the_failure_of_its_like(tmp_path, verb, refused, accepted, verdict):
@@ -96,6 +98,16 @@ def test_a_request_that_stores_nothing_ends_only_the_failure_of_its_like(tmp_pat
     events = [make_request(second, "create", f"web-{second}", "n1", 201) for second in (1, 2)]
     events += [request(second, refused, {"code": 500, "message": INTERNAL}) for second in (60, 70, 80)]
     assert check_audit_log(tmp_path, [*events, request(85, accepted, {"code": 200})]).verdict == verdict
+
+
+def test_a_dry_run_that_recovers_does_not_end_the_failure_of_writes(tmp_path):
+    refused = {"responseStatus": {"code": 500, "message": INTERNAL}}
+    dry = {"requestURI": "/?dryRun=All"}
+    events = [make_request(second, "create", f"web-{second}", "n1", 201) for second in (1, 2)]
+    events += [make_request(second, "create", "web-3", "n1", 500) | refused for second in (60, 70, 80)]
+    events.append(make_request(82, "create", "web-3", "n1", 500) | dry | refused)
+    events.append(make_request(85, "create", "web-3", "n1", 500) | dry | {"responseStatus": {"code": 200}})
+    assert check_audit_log(tmp_path, events).verdict == "unknown"
 
 
 def test_the_key_names_the_webhook_and_the_cause(tmp_path):

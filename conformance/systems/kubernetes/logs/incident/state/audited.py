@@ -49,10 +49,12 @@ def add_refusals(periods: Sequence[Period], audited: Audited, end: float, locate
     """Return some periods with the dependencies that fail in the audit logs, and without those that these show to work again."""
     refusals: dict[str, list[Refusal]] = defaultdict(list)
     served: dict[str, float] = defaultdict(float)
+    refusing_writes = {name for name, (*_, manner) in audited.refusals if not manner}
     for (name, target), errors in audited.refusals.items():
         stored = (*target[:4], "")  # A write needs all that its dry run needs.
         accepted = max(audited.last_accepted.get(each, 0.0) for each in (target, stored))
-        served[name] = max(served[name], accepted)
+        if target == stored or name not in refusing_writes:  # A dry run or a read does not show that writes work again.
+            served[name] = max(served[name], accepted)
         refusals[name] += [Refusal(time, locate(place), shorten_error(text)) for time, place, text in errors if time > accepted]
     logged = [period for period in periods if period.subject is Subject.DEPENDENCY]
     # An ordinary log does not say which requests were refused, so any that is accepted again counts against its errors.
