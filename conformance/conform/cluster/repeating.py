@@ -40,6 +40,7 @@ def repeat_plan(
     first: Played, replay: Callable[[], Played], confirmed: set[str], release: Release, limits: Limits | None = None
 ) -> tuple[Played, list[Sighting]]:
     """Add the keys that count to `confirmed`. Return the run that shows them best, and the other differences."""
+    known = {*confirmed}
     runs = [first]
     sightings: list[Sighting] = []
     while True:
@@ -50,7 +51,9 @@ def repeat_plan(
         if len(runs) > REPETITIONS or all(sighting.key in confirmed for sighting in sightings):
             break
         runs.append(replay())
-    best = max(reversed(runs), key=lambda run: (sum(key in confirmed for key in run.differences), -len(run.differences)))
+    # A run with only accepted differences must not displace one that has confirmed a new difference.
+    with_new = [run for run in runs if not (confirmed - known).isdisjoint(run.differences)] or runs
+    best = max(reversed(with_new), key=lambda run: (sum(key in confirmed for key in run.differences), -len(run.differences)))
     counted = [finding for finding in best.account.findings if finding.excuse or make_key(finding) in confirmed]
     best = best._replace(account=replace(best.account, findings=counted))
     return best, [sighting for sighting in sightings if sighting.key not in best.differences]

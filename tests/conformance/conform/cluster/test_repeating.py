@@ -30,4 +30,5 @@ def test_a_difference_recurs_on_another_object_unless_that_one_is_accepted():
         return [*best.differences]
 
     assert list_counted([], "a", "b", "c") == ["wrong: of c"]
+    assert list_counted(["wrong: of a"], "b", "c", "a") == ["wrong: of c"]
     assert list_counted(["wrong: of a"], "b", "a", "a") == ["wrong: of a"]
